@@ -16,13 +16,20 @@ export interface ConnectedPeer extends PeerEntry {
   leftAt?: Millis;
 }
 
+export interface EdgeChanges {
+  readonly joined: readonly ConnectedPeer[];
+  readonly left: readonly ConnectedPeer[];
+}
+
 interface Cluster {
   readonly routes: Pick<Routes, "servers">;
 }
 
 export class ConnectedPeers {
-  /** Increases with every change of `all`. */
-  version = 0;
+  /** The connections of other regions' servers to the whole cluster. */
+  readonly gateways = new Set<ConnectedPeer>();
+  /** Edge servers may be so many that only their changes are passed on. */
+  #edges = { joined: new Set<ConnectedPeer>(), left: [] as ConnectedPeer[] };
   /** The peers of this server, and those of each other server, by the number of their connection. */
   readonly #own = new Map<number, ConnectedPeer>();
   readonly #others = new Map<RouteSession, Map<number, ConnectedPeer>>();
@@ -33,12 +40,24 @@ export class ConnectedPeers {
 
   constructor(private readonly core: Cluster) {}
 
-  all(kind: PeerEntry["kind"]): ConnectedPeer[] {
-    const lists = [this.#own, ...this.#others.values()];
-    return lists.flatMap((list) => [...list.values()]).filter((peer) => peer.kind === kind);
+  /** Returns the connections of edge servers to the whole cluster that have begun or ended since the last
+   *  call. One that did both is omitted. */
+  takeEdgeChanges(): EdgeChanges {
+    const { joined, left } = this.#edges;
+    this.#edges = { joined: new Set(), left: [] };
+    return { joined: [...joined], left };
   }
 
-  /** Whether `all` covers the whole cluster. A nats-server does not tell us who is connected to it. */
+  #began(peer: ConnectedPeer): void {
+    (peer.kind === "edge" ? this.#edges.joined : this.gateways).add(peer);
+  }
+
+  #ended(peer: ConnectedPeer): void {
+    if (peer.kind === "gateway") this.gateways.delete(peer);
+    else if (!this.#edges.joined.delete(peer)) this.#edges.left.push(peer);
+  }
+
+  /** Whether we know the whole cluster's peers. A nats-server does not tell us who is connected to it. */
   isComplete(now: Millis): boolean {
     return this.core.routes.servers.every(
       (route) =>
@@ -54,7 +73,7 @@ export class ConnectedPeers {
     if (this.#own.has(peer.connection)) return;
     this.#own.set(peer.connection, peer);
     this.#joined.set(peer.connection, peer);
-    this.version++;
+    this.#began(peer);
   }
 
   /** Does nothing if the connection was not added. */
@@ -65,22 +84,28 @@ export class ConnectedPeers {
     peer.leftAt = Math.min(now, disconnectedAt, closing === "Stale Connection" ? lastActivity : NEVER);
     this.#own.delete(id);
     if (!this.#joined.delete(id)) this.#left.set(id, peer.leftAt);
-    this.version++;
+    this.#ended(peer);
   }
 
   received(route: RouteSession, { joined, left }: PeerChanges, now: Millis): void {
     const list = this.#others.getOrInsert(route, new Map());
     for (const [connection, silentMillis] of left) {
       const peer = list.get(connection);
-      if (peer !== undefined) peer.leftAt = now - silentMillis;
+      if (peer === undefined) continue;
+      peer.leftAt = now - silentMillis;
       list.delete(connection);
+      this.#ended(peer);
     }
-    for (const peer of joined) if (list.size < SHARED_PEERS_MAX) list.set(peer.connection, peer);
-    this.version++;
+    for (const peer of joined) {
+      if (list.size >= SHARED_PEERS_MAX || list.has(peer.connection)) continue;
+      list.set(peer.connection, peer);
+      this.#began(peer);
+    }
   }
 
   routeEnded(route: RouteSession): void {
-    if (this.#others.delete(route)) this.version++;
+    for (const peer of this.#others.get(route)?.values() ?? []) this.#ended(peer);
+    this.#others.delete(route);
   }
 
   /** Sends the changes since the last call. Calls are spaced out, so that peers cannot flood the routes by

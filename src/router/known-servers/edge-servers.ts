@@ -5,7 +5,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { ABSENT_EDGES_MAX } from "../../lib/limits.ts";
 import { listOf } from "../../protocol/report-fields.ts";
 import { peerText } from "../../protocol/route-peers.ts";
-import type { ConnectedPeer } from "./connected-peers.ts";
+import type { ConnectedPeer, EdgeChanges } from "./connected-peers.ts";
 import { type FailedLogin, type RefusedEdge, RefusedEdges } from "./refused-edges.ts";
 import { ABSENT_MILLIS, type ServerState } from "./server-state.ts";
 
@@ -15,9 +15,10 @@ const SAVED_BYTES_MAX = 768 * 1024;
 interface Entry {
   readonly account: string;
   readonly name: string;
-  readonly host: string;
-  /** Its latest connection; null if only the previous process has seen it. */
-  readonly peer: ConnectedPeer | null;
+  host: string;
+  /** The number of its connections, and when the last of those that have ended was heard. */
+  connections: number;
+  heardAt: Millis;
   /** When it first connected; null once it has taken the place of another entry. */
   newAt: Millis | null;
   since: Millis | null;
@@ -30,47 +31,69 @@ export interface EdgeServer extends ServerState {
 type SavedEdge = readonly [account: string, name: string, host: string];
 
 export class EdgeServers {
-  /** The number of connected edge servers. One that has logged in to several accounts counts in each. */
-  connected = 0;
   readonly #entries = new Map<string, Entry>();
+  /** The entries that have left. */
+  readonly #absent = new Set<Entry>();
+  /** The number of connections of each connected server. Servers without a name may share an entry. */
+  readonly #servers = new Map<string, number>();
   readonly #refused = new RefusedEdges();
-  /** The entries that have left, and the names and hosts of those that have not. */
-  #absent: Entry[] = [];
-  #present = new Set<string>();
 
-  /** Call it when the connected edge servers have changed. */
-  update(peers: readonly ConnectedPeer[], now: Millis): void {
-    this.connected = new Set(peers.map(({ scope, id, name }) => `${scope}\n${name}\n${id}`)).size;
-    const keys = new Set<string>();
-    for (const peer of peers) {
-      const edge = { account: peer.scope, name: peer.name, host: peer.address };
-      const key = keyOf(edge);
-      const known = this.#entries.get(key);
-      keys.add(key);
-      if (known?.peer !== peer || known.since !== null)
-        this.#entries.set(key, {
-          ...edge,
-          peer,
-          newAt: known === undefined ? now : known.newAt,
-          since: null,
-        });
+  /** The number of connected edge servers. One that has logged in to several accounts counts in each. */
+  get connected(): number {
+    return this.#servers.size;
+  }
+
+  update({ joined, left }: EdgeChanges, now: Millis): void {
+    if (joined.length + left.length === 0) return;
+    for (const peer of joined) {
+      const entry = this.#count(peer, 1, now);
+      entry.host = peer.address;
+      entry.since = null;
+      this.#absent.delete(entry);
     }
-    for (const [key, entry] of this.#entries) if (!keys.has(key)) entry.since ??= entry.peer?.leftAt ?? now;
-    const all = [...this.#entries.values()];
-    const present = all.filter(({ since }) => since === null);
-    this.#present = new Set(present.map(identityOf));
-    this.#absent = all.filter(({ since }) => since !== null);
-    this.#forgetReplaced(present);
-    if (this.#absent.length > ABSENT_EDGES_MAX) this.#forget(inTurn(this.#absent).slice(ABSENT_EDGES_MAX));
+    for (const peer of left) {
+      const entry = this.#count(peer, -1, now);
+      entry.heardAt = Math.max(entry.heardAt, peer.leftAt ?? now);
+      if (entry.connections > 0) continue;
+      entry.since = entry.heardAt;
+      this.#absent.add(entry);
+    }
+    const arrived = new Set(joined.map(({ name, address }) => identityOf({ name, host: address })));
+    this.#refused.forget((edge) => edge.account === null && arrived.has(identityOf(edge)));
+    this.#forgetReplaced();
+    if (this.#absent.size > ABSENT_EDGES_MAX) this.#forget(inTurn([...this.#absent]).slice(ABSENT_EDGES_MAX));
+  }
+
+  /** Counts a connection that has begun or ended, and returns its entry. */
+  #count({ scope: account, id, name, address: host }: ConnectedPeer, change: 1 | -1, now: Millis): Entry {
+    const server = `${account}\n${name}\n${id}`;
+    const count = (this.#servers.get(server) ?? 0) + change;
+    if (count > 0) this.#servers.set(server, count);
+    else this.#servers.delete(server);
+    const added = {
+      account,
+      name,
+      host,
+      connections: 0,
+      heardAt: Number.NEGATIVE_INFINITY,
+      newAt: now,
+      since: null,
+    };
+    const entry = this.#entries.getOrInsert(keyOf(added), added);
+    entry.connections += change;
+    return entry;
   }
 
   /** An edge server without a name may return from another address, or with a name. So it is forgotten if an
    *  edge server that could be the same one has first appeared in its account since it left. */
-  #forgetReplaced(present: readonly Entry[]): void {
-    const unnamed = this.#absent.filter(({ name }) => name === "");
+  #forgetReplaced(): void {
+    const unnamed = [...this.#absent].filter(({ name }) => name === "");
     if (unnamed.length === 0) return;
     const placeOf = (account: string, host = ""): string => `${account}\n${host}`;
-    const candidates = present.filter(({ newAt }) => newAt !== null).sort((a, b) => a.newAt! - b.newAt!);
+    // The entries are in the order in which they first appeared.
+    const candidates = [...this.#entries.values()].filter(
+      ({ newAt, since }) => newAt !== null && since === null,
+    );
     const newest = Map.groupBy(candidates, ({ account, name, host }) => placeOf(account, name && host));
     const replaced: Entry[] = [];
     for (const entry of unnamed.sort((a, b) => b.since! - a.since!)) {
@@ -93,10 +116,10 @@ export class EdgeServers {
   reviewRefused(now: Millis): void {
     if (this.#refused.isEmpty) return;
     this.#refused.expire(now);
-    this.#refused.forget((edge) => {
-      if (edge.account === null) return this.#present.has(identityOf(edge));
-      return this.#entries.get(keyOf({ ...edge, account: edge.account }))?.since === null;
-    });
+    this.#refused.forget(
+      ({ account, name, host }) =>
+        account !== null && this.#entries.get(keyOf({ account, name, host }))?.since === null,
+    );
   }
 
   /** Returns the edge servers that are missing or refused, taking one from each account in turn. So no
@@ -106,7 +129,7 @@ export class EdgeServers {
     const { failing } = this.#refused;
     const attempts = Map.groupBy(failing, ({ name, host }) => `${name}\n${host}`);
     const explained = new Set<RefusedEdge>();
-    const known = this.#absent.flatMap((entry): EdgeServer[] => {
+    const known = [...this.#absent].flatMap((entry): EdgeServer[] => {
       const { account, name, host, since } = entry;
       const own = attempts.get(`${name}\n${host}`)?.filter((each) => (each.account ?? account) === account);
       for (const each of own ?? []) explained.add(each);
@@ -132,15 +155,16 @@ export class EdgeServers {
 
   /** Returns whether there was such an edge server. */
   forgetAbsent(isGone: (edge: FailedLogin) => boolean): boolean {
-    const gone = this.#absent.filter(isGone);
+    const gone = [...this.#absent].filter(isGone);
     this.#forget(gone);
     return this.#refused.forget(isGone) || gone.length > 0;
   }
 
   #forget(gone: readonly Entry[]): void {
-    if (gone.length === 0) return;
-    for (const entry of gone) this.#entries.delete(keyOf(entry));
-    this.#absent = this.#absent.filter((entry) => this.#entries.has(keyOf(entry)));
+    for (const entry of gone) {
+      this.#entries.delete(keyOf(entry));
+      this.#absent.delete(entry);
+    }
   }
 
   /** The edge servers to expect after a restart. */
@@ -159,10 +183,10 @@ export class EdgeServers {
   restore(saved: unknown, now: Millis): void {
     for (const row of listOf(saved).slice(0, ABSENT_EDGES_MAX)) {
       const [account = "", name = "", host = ""] = listOf(row).slice(0, 3).map(peerText);
-      const entry = { account, name, host, peer: null, newAt: null, since: now };
+      const entry = { account, name, host, connections: 0, heardAt: now, newAt: null, since: now };
       if (host === "" || this.#entries.has(keyOf(entry))) continue;
       this.#entries.set(keyOf(entry), entry);
-      this.#absent.push(entry);
+      this.#absent.add(entry);
     }
   }
 }

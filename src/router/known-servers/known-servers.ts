@@ -47,8 +47,8 @@ export class KnownServers {
   /** The remote clusters by gateway name. */
   readonly #regions = new Map<string, RegionServers>();
   #updatesAt: Millis = 0;
-  /** The connections and accounts with which the edge servers were last updated. */
-  #edgesOf: { readonly version: number; readonly users: ConfiguredUsers } | null = null;
+  /** The accounts with which the absent edge servers were last compared. */
+  #users: ConfiguredUsers | null = null;
 
   constructor(private readonly core: KnownServersContext) {
     this.cluster = new ClusterServers(core);
@@ -100,10 +100,15 @@ export class KnownServers {
 
   #updateEdges(isComplete: boolean, now: Millis): void {
     const { edges, peers, core } = this;
-    if (this.#edgesOf?.version !== peers.version || this.#edgesOf.users !== core.users) {
-      this.#edgesOf = { version: peers.version, users: core.users };
-      edges.update(peers.all("edge"), now);
-      edges.forgetAbsent(({ account }) => account !== null && this.#isRemoved(account));
+    const changes = peers.takeEdgeChanges();
+    edges.update(changes, now);
+    if (changes.left.length > 0 || this.#users !== core.users) {
+      this.#users = core.users;
+      const removed = new Map<string, boolean>();
+      const isRemoved = (account: string): boolean => this.#isRemoved(account);
+      edges.forgetAbsent(
+        ({ account }) => account !== null && removed.getOrInsertComputed(account, isRemoved),
+      );
     }
     edges.reviewRefused(now);
     // An edge server that has left may now be connected to a server that does not tell us.
@@ -139,7 +144,7 @@ export class KnownServers {
     if (remotes === undefined) return;
     for (const name of this.#regions.keys()) if (!remotes.has(name)) this.#regions.delete(name);
     const states = regionStates(this.core);
-    const connected = Map.groupBy(this.peers.all("gateway"), ({ scope }) => scope);
+    const connected = Map.groupBy(this.peers.gateways, ({ scope }) => scope);
     for (const [name, { listed, session }] of remotes) {
       if (namesServer(name)) continue;
       const sighting = {

@@ -74,6 +74,18 @@ describe("an edge server", () => {
     expect([box.problems, other.problems]).toEqual([[], []]);
   });
 
+  test("is connected as long as one of its connections is, and leaves with the box that has it", () => {
+    const [box, other] = [new Box(), new Box("gw-2")];
+    const route = box.join(other);
+    other.edge("edge-1");
+    visit(box, box.edge("edge-1"));
+    box.pass(60);
+    expect([box.status.edges!.connected, box.problems]).toEqual([1, []]);
+    route.disconnect();
+    box.pass(50);
+    expect([box.status.edges!.connected, box.problems.at(-1)]).toEqual([0, MISSING]);
+  });
+
   test("all of a large fleet reach a box that joins later, even with the longest names", () => {
     const [box, other] = [new Box(), new Box("gw-2")];
     const long = "€".repeat(200);
@@ -243,12 +255,34 @@ describe("bad input", () => {
       invented(3),
       [],
     ];
-    for (const [i, peers] of rounds.entries()) edges.update(peers, i * 1_000);
+    for (const [i, peers] of rounds.entries())
+      edges.update({ joined: peers, left: rounds[i - 1] ?? [] }, i * 1_000);
     const { absent } = edges.states(60_000);
     const good = absent.slice(0, 4).filter(({ account }) => account === "GOOD");
     expect([absent.length, good.map(({ name }) => name)]).toEqual([10_000, ["early", "late"]]);
     expect(edges.saved.filter(([account]) => account === "GOOD")).toHaveLength(2);
     expect(JSON.stringify(edges.saved).length).toBeLessThan(1024 * 1024);
+  });
+
+  test("an edge server that keeps reconnecting causes no work for the others", () => {
+    const box = new Box();
+    let reads = 0;
+    box.core.knownServers.peers.add({
+      connection: 1e9,
+      kind: "edge",
+      scope: "ACC",
+      id: "NCALM",
+      address: "10.0.0.8",
+      get name() {
+        reads++;
+        return "calm";
+      },
+    });
+    box.pass(1);
+    reads = 0;
+    for (let i = 0; i < 5; i++) visit(box, box.edge("restless"));
+    box.pass(1);
+    expect([reads, box.status.edges!.connected]).toEqual([0, 1]);
   });
 
   test("a malformed list from another box changes nothing", () => {
