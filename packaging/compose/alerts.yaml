@@ -23,7 +23,9 @@ groups:
       - alert: IsthmusProblem
         expr: >-
           group by (region) (
-            isthmus_problems{kind!~"server missing|edge missing|edge refused"}
+            isthmus_problems
+            unless (isthmus_problems{kind="server missing"} and on () isthmus_server_missing_info)
+            unless (isthmus_problems{kind=~"edge missing|edge refused"} and on (region) isthmus_edges)
             unless on (instance) isthmus_link_deliveries{state="late"}
           )
           unless on (region) isthmus_problems{severity="critical"}

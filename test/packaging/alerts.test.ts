@@ -108,6 +108,16 @@ const FAILURES: [string, Situation, string[]][] = [
     { problems: [["east", "edge missing", "warning"]], more: { "east/1": EDGES, "east/2": EDGES } },
     ["warning IsthmusEdgesMissing east"],
   ],
+  [
+    "a missing box that only the report of another region names",
+    { problems: [["south", "server missing", "warning"]] },
+    ["warning IsthmusProblem south"],
+  ],
+  [
+    "missing edge servers that only the report of another region names",
+    { problems: [["south", "edge missing", "warning"]], more: { "east/1": EDGES.replace(" 1000", " 0") } },
+    ["warning IsthmusProblem south"],
+  ],
   ["edge servers that are all connected", { more: { "east/1": EDGES.replace(" 1000", " 0") } }, []],
   ["a loss whose cause has ended", { losing: ["west"] }, ["warning IsthmusMessagesLost west"]],
   [
