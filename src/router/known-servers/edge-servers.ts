@@ -19,8 +19,10 @@ interface Entry {
   /** The number of its connections, and when the last of those that have ended was heard. */
   connections: number;
   heardAt: Millis;
-  /** When it first connected; null once it has taken the place of another entry. */
-  newAt: Millis | null;
+  /** When this server first knew it. */
+  readonly firstAt: Millis;
+  /** Whether it may take the place of another entry: it was not restored, and has not done so yet. */
+  isNew: boolean;
   since: Millis | null;
 }
 
@@ -76,7 +78,8 @@ export class EdgeServers {
       host,
       connections: 0,
       heardAt: Number.NEGATIVE_INFINITY,
-      newAt: now,
+      firstAt: now,
+      isNew: true,
       since: null,
     };
     const entry = this.#entries.getOrInsert(keyOf(added), added);
@@ -85,24 +88,25 @@ export class EdgeServers {
   }
 
   /** An edge server without a name may return from another address, or with a name. So it is forgotten if an
-   *  edge server that could be the same one has first appeared in its account since it left. */
+   *  edge server that could be the same one has first appeared in its account since it left. A rollout
+   *  starts the new server first, so a little earlier counts too, unless both were started together. */
   #forgetReplaced(): void {
     const unnamed = [...this.#absent].filter(({ name }) => name === "");
     if (unnamed.length === 0) return;
     const placeOf = (account: string, host = ""): string => `${account}\n${host}`;
     // The entries are in the order in which they first appeared.
-    const candidates = [...this.#entries.values()].filter(
-      ({ newAt, since }) => newAt !== null && since === null,
-    );
+    const candidates = [...this.#entries.values()].filter(({ isNew, since }) => isNew && since === null);
     const newest = Map.groupBy(candidates, ({ account, name, host }) => placeOf(account, name && host));
     const replaced: Entry[] = [];
     for (const entry of unnamed.sort((a, b) => b.since! - a.since!)) {
       const lists = [placeOf(entry.account, entry.host), placeOf(entry.account)].map((key) =>
         newest.get(key),
       );
-      const list = lists.find((each) => (each?.at(-1)?.newAt ?? Number.NEGATIVE_INFINITY) >= entry.since!);
+      const rolloutAt = Math.max(entry.since! - ABSENT_MILLIS, entry.firstAt + ABSENT_MILLIS);
+      const earliest = Math.min(entry.since!, rolloutAt);
+      const list = lists.find((each) => (each?.at(-1)?.firstAt ?? Number.NEGATIVE_INFINITY) >= earliest);
       if (list === undefined) continue;
-      list.pop()!.newAt = null;
+      list.pop()!.isNew = false;
       replaced.push(entry);
     }
     this.#forget(replaced);
@@ -183,7 +187,16 @@ export class EdgeServers {
   restore(saved: unknown, now: Millis): void {
     for (const row of listOf(saved).slice(0, ABSENT_EDGES_MAX)) {
       const [account = "", name = "", host = ""] = listOf(row).slice(0, 3).map(peerText);
-      const entry = { account, name, host, connections: 0, heardAt: now, newAt: null, since: now };
+      const entry = {
+        account,
+        name,
+        host,
+        connections: 0,
+        heardAt: now,
+        firstAt: now,
+        isNew: false,
+        since: now,
+      };
       if (host === "" || this.#entries.has(keyOf(entry))) continue;
       this.#entries.set(keyOf(entry), entry);
       this.#absent.add(entry);

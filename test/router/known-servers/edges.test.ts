@@ -112,6 +112,30 @@ describe("an edge server", () => {
     expect([box.problems, box.status.edges!.connected]).toEqual([[], 2]);
   });
 
+  test.each([
+    [10, []],
+    [60, ["edge missing"]],
+  ])("without a name is replaced only by one that started just before it left (%d s)", (seconds, kinds) => {
+    const box = new Box();
+    const old = box.edge("old", "10.0.0.7", unnamed("NOLD"));
+    box.pass(60);
+    box.edge("new", "10.0.0.8", unnamed("NNEW"));
+    box.pass(seconds);
+    old.disconnect();
+    box.pass(60);
+    expect([...box.everReported]).toEqual(kinds);
+  });
+
+  test("without a name is not replaced by one that started along with it", () => {
+    const box = new Box();
+    const first = box.edge("first", "10.0.0.7", unnamed("NFIRST"));
+    box.pass(5);
+    box.edge("second", "10.0.0.8", unnamed("NSECOND"));
+    visit(box, first);
+    box.pass(50);
+    expect([...box.everReported]).toEqual(["edge missing"]);
+  });
+
   test("without a name may return from another address before its old connection is found stale", () => {
     const box = new Box("gw-1", { leaf: { limits: { pingMillis: 10_000 } } });
     const old = box.edge("old", "10.0.0.7", unnamed("NOLD"));
