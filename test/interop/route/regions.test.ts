@@ -118,8 +118,11 @@ describeWith("a box in a cluster whose nats-servers have no gateways", ["isthmus
     });
     const listed = async () =>
       (await problemsAt(world.member("M"))).filter(({ kind }) => kind === "server without gateways");
-    await until("both are listed", async () => (await listed()).length === 2);
-    const problems = await listed();
+    // A new route may still be replaced by its duplicate, so a second request could miss a server.
+    const problems = await until("both are listed", async () => {
+      const all = await listed();
+      return all.length === 2 && all;
+    });
     expect(problems.map(({ about }) => about).toSorted()).toEqual(["M2", "M3"]);
     expect(problems[0]!.remedy).toContain("sidecars");
     for (const at of [1, 2]) {
