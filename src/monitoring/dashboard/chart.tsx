@@ -8,7 +8,7 @@ import { clock } from "./clock.ts";
 export interface Line {
   readonly title: string;
   readonly values: readonly (number | null)[];
-  /** "out" is drawn solid and "in" dashed, so that colour is not the only difference. */
+  /** "in" has a shaded area, so that colour is not the only difference. Dashes would suggest a fault. */
   readonly of: "out" | "in";
 }
 
@@ -108,7 +108,7 @@ function optionsOf(
         stroke: colour(`--${of}`),
         width: 2,
         points: { show: false },
-        ...(of === "in" ? { dash: [6, 4] } : {}),
+        ...(of === "in" ? { fill: colour("--in-soft") } : {}),
       })),
     ],
   };
