@@ -16,6 +16,11 @@ export function count(value: number | null): string {
   return scaled(value, THOUSANDS);
 }
 
+/** Formats all digits: "3,316". */
+export function exact(value: number): string {
+  return value.toLocaleString("en-US");
+}
+
 /** Formats a number of things: "1 client", "12.3 k clients". */
 export function many(value: number, thing: string): string {
   return `${count(value)} ${thing}${value === 1 ? "" : "s"}`;

@@ -1,12 +1,14 @@
 // Combines /gatewayz, /leafz and /routez into one list of links. A gateway link consists of one outbound
-// connection and the inbound connections; a leaf node link is a single connection.
+// connection and the inbound connections; a leaf node link is a single connection. Whether a region is
+// connected comes from /statusz, because the region may be connected to another server of our cluster.
 
-import { regionOf } from "../../lib/region-name.ts";
+import { namesServer, regionOf } from "../../lib/region-name.ts";
 import { many, millisOf, sentText, timeOf } from "./format.ts";
 import type { GatewayEntry, Gatewayz, OutboundGateway, Sent, TunneledConnection } from "./shapes/gatewayz.ts";
 import type { Leaf, LeafRemoteInfo, Leafz } from "./shapes/leafz.ts";
 import type { RemoteFields, TrafficClassFields } from "./shapes/parts.ts";
 import type { Routez } from "./shapes/routez.ts";
+import type { RegionStatus } from "./shapes/statusz.ts";
 
 /** "oneway" is a gateway that is connected in only one direction. "down" means that the connection has closed
  *  or that dialing fails, and "off" that the remote is disabled. */
@@ -25,7 +27,9 @@ export interface LinkSummary {
   readonly kind: LinkKind;
   /** The id in /leafz of a connected leaf node. */
   readonly id?: number;
-  /** The name that the peer gives itself. */
+  /** The key of its series in /historyz. All leaf node connections to one cluster share a series. */
+  readonly series: string;
+  /** The name that the peer gives itself, or its host if it has none. */
   readonly name: string;
   /** A gateway's region, or another peer's cluster. If that is unknown, it is the link's name. */
   readonly cluster: string;
@@ -81,14 +85,19 @@ const NO_COUNTS: LinkCounts = { messages: 0, bytes: 0 };
 const NOTHING_SENT: Sent = { wire_bytes: 0, saved_bytes: 0 };
 
 /** Returns gateways by name, then leaf node remotes, then inbound leaf nodes. */
-export function linksOf(gatewayz: Gatewayz, leafz: Leafz): LinkSummary[] {
+export function linksOf(gatewayz: Gatewayz, leafz: Leafz, regions: readonly RegionStatus[]): LinkSummary[] {
   const outbounds = gatewayz.outbound_gateways ?? {};
   const names = new Set([...Object.keys(outbounds), ...Object.keys(gatewayz.inbound_gateways)]);
+  // A region may be connected only to other servers of our cluster.
+  const listed = new Set([...names].map(regionOf));
+  for (const { name, link } of regions) if (link !== "own" && !listed.has(name)) names.add(name);
   const gateways = [...names].sort().map((name) => {
-    const link = gatewayLink(name, outbounds[name], gatewayz.inbound_gateways[name] ?? [], gatewayz.now);
-    return gatewayz.tunnel === undefined
+    const [outbound, inbounds] = [outbounds[name], gatewayz.inbound_gateways[name] ?? []];
+    const region = regions.find((each) => each.name === regionOf(name));
+    const link = gatewayLink(name, outbound, inbounds, region?.link, gatewayz.now);
+    return gatewayz.tunnel === undefined || outbound === undefined
       ? link
-      : tunnelLink(link, outbounds[name]!, gatewayz.tunnel.connections);
+      : tunnelLink(link, outbound, gatewayz.tunnel.connections);
   });
   const byRemote = new Map(leafz.leafs.map((leaf) => [leaf.remote, leaf]));
   // A remote that has never connected does not know its cluster, so take it from a remote with the same URLs.
@@ -102,7 +111,7 @@ export function linksOf(gatewayz: Gatewayz, leafz: Leafz): LinkSummary[] {
 }
 
 /** Whether the peer is a leaf node that connected to this server. */
-export function isAccepted({ key }: LinkSummary): boolean {
+export function isAccepted({ key }: Pick<LinkSummary, "key">): boolean {
   return key.startsWith("leaf:");
 }
 
@@ -127,6 +136,7 @@ function gatewayLink(
   name: string,
   outbound: OutboundGateway | undefined,
   inbounds: readonly GatewayEntry[],
+  region: RegionStatus["link"] | undefined,
   now: string,
 ): LinkSummary {
   const out = outbound !== undefined && outbound.connection.cid !== 0 ? outbound : undefined;
@@ -138,12 +148,15 @@ function gatewayLink(
   };
   return {
     key: `gateway:${name}`,
+    series: `gateway:${name}`,
     kind: "gateway",
     name,
     cluster: regionOf(name),
     account: "",
     sent,
-    ...gatewayState(outbound, out !== undefined, inbounds),
+    since: timeOf(peer?.connection.start),
+    nextAttempt: null,
+    ...gatewayState(name, region, outbound, inbounds.length > 0),
     rttMillis: millisOf((out?.connection ?? inboundConnections[0])?.rtt),
     out:
       out === undefined ? NO_COUNTS : { messages: out.connection.out_msgs, bytes: out.connection.out_bytes },
@@ -160,7 +173,7 @@ function gatewayLink(
     facts: facts({
       "On the wire today": outbound && sentText(sent.today),
       "On the wire this month": outbound && sentText(sent.month),
-      Server: peer?.server_name,
+      Server: peer?.server_name && nameOr(peer.server_name, peer.connection.ip ?? ""),
       "NATS protocol": peer?.version,
       Connections: `${out === undefined ? 0 : 1} out, ${inboundConnections.length} in`,
       Learned: outbound?.configured === true ? "from the configuration" : "by gossip",
@@ -170,10 +183,7 @@ function gatewayLink(
   };
 }
 
-/**
- * Adapts a link for a tunnel. A tunnel's link can be up without any connection, because all connections may
- * pass through the region's other tunnels.
- */
+/** Replaces the figures of a link with those of the connections that pass through a tunnel. */
 function tunnelLink(
   link: LinkSummary,
   outbound: OutboundGateway,
@@ -185,9 +195,7 @@ function tunnelLink(
   const { out_msgs: messages, out_bytes: bytes } = outbound.connection;
   return {
     ...link,
-    ...(outbound.state === "connected"
-      ? { ...UP_WITHOUT_DETAILS, since: timeOf(oldest?.connection.start) }
-      : dialState(outbound)),
+    since: link.state === "up" ? timeOf(oldest?.connection.start) : link.since,
     out: { messages, bytes },
     tunneled,
     facts: facts({
@@ -200,31 +208,26 @@ function tunnelLink(
   };
 }
 
+/**
+ * Adds the reason to the state that /statusz gives the gateway's region. Only a gateway that is one of
+ * several in its region, such as a stopped standby, can be worse off than the region.
+ */
 function gatewayState(
+  name: string,
+  region: RegionStatus["link"] | undefined,
   outbound: OutboundGateway | undefined,
-  isOut: boolean,
-  inbounds: readonly GatewayEntry[],
-): Pick<LinkSummary, "state" | "why" | "since" | "nextAttempt"> {
-  const start = timeOf((isOut ? outbound?.connection : inbounds[0]?.connection)?.start);
-  if (isOut && inbounds.length > 0) return { state: "up", why: "", since: start, nextAttempt: null };
-  if (isOut)
-    return {
-      state: "oneway",
-      why: "no inbound connection from this region",
-      since: start,
-      nextAttempt: null,
-    };
-  if (outbound === undefined) {
-    return {
-      state: "oneway",
-      why: "inbound only: this region is not configured here and announced no address",
-      since: start,
-      nextAttempt: null,
-    };
-  }
-  const dialling = dialState(outbound);
-  if (inbounds.length === 0) return dialling;
-  return { ...dialling, state: "oneway", why: `no outbound connection: ${dialling.why}` };
+  hasInbound: boolean,
+): Pick<LinkSummary, "state" | "why"> & Partial<Pick<LinkSummary, "since" | "nextAttempt">> {
+  const dialing = outbound === undefined || outbound.state === "connected" ? null : dialState(outbound);
+  if (dialing !== null && (region === undefined || (namesServer(name) && !hasInbound))) return dialing;
+  if (region === "down") return dialing ?? { state: "down", why: "no connection works", since: null };
+  if (region !== "one way") return (namesServer(name) ? dialing : null) ?? { state: "up", why: "" };
+  if (dialing !== null) return { ...dialing, state: "oneway", why: `no outbound connection: ${dialing.why}` };
+  const why =
+    outbound === undefined
+      ? "inbound only: this region is not configured here and announced no address"
+      : "no inbound connection from this region";
+  return { state: "oneway", why };
 }
 
 /** Returns the state of a remote that is not connected. */
@@ -257,11 +260,13 @@ export function remoteLink(remote: LeafRemoteInfo, leaf: Leaf | undefined): Link
       facts: [...base.facts, ...more],
     };
   }
+  const cluster = remote.remote_cluster ?? remote.name;
   return {
     key: `remote:${remote.remote}`,
+    series: `${kind}:${cluster}`,
     kind,
-    name: remote.remote_cluster ?? remote.name,
-    cluster: remote.remote_cluster ?? remote.name,
+    name: nameOr(cluster, remote.name),
+    cluster: nameOr(cluster, remote.name),
     account: remote.account,
     ...(remote.state === "connected" ? UP_WITHOUT_DETAILS : dialState(remote)),
     rttMillis: null,
@@ -274,14 +279,23 @@ export function remoteLink(remote: LeafRemoteInfo, leaf: Leaf | undefined): Link
   };
 }
 
+/** A server without a `server_name` goes by its id, which means nothing to a reader and changes with every
+ *  start. */
+export function nameOr(name: string, host: string): string {
+  return /^N[A-Z2-7]{55}$/.test(name) ? host : name;
+}
+
 function leafLink(leaf: Leaf): LinkSummary {
+  // As in nats-server, `is_spoke` describes the server itself, so its peer is the hub.
+  const kind = leaf.is_spoke ? "hub" : "spoke";
+  const cluster = leaf.remote_cluster ?? leaf.name;
   return {
     key: `leaf:${leaf.id}`,
+    series: `${kind}:${cluster}`,
     id: leaf.id,
-    // As in nats-server, `is_spoke` describes the server itself, so its peer is the hub.
-    kind: leaf.is_spoke ? "hub" : "spoke",
-    name: leaf.name,
-    cluster: leaf.remote_cluster ?? leaf.name,
+    kind,
+    name: nameOr(leaf.name, leaf.ip),
+    cluster: nameOr(cluster, leaf.ip),
     account: leaf.account,
     state: "up",
     why: "",
@@ -341,6 +355,7 @@ export function routeLinks({ routes, remotes = [] }: Routez): LinkSummary[] {
       return {
         ...ROUTE,
         key: `route:${remote.url}`,
+        series: `route:${remote.url}`,
         name: remote.url,
         state: why === "" ? "connecting" : "down",
         why: why || "no response yet",
@@ -365,7 +380,8 @@ function routeLink(connections: Routez["routes"]): LinkSummary {
   return {
     ...ROUTE,
     key: `route:${first.remote_name}`,
-    name: first.remote_name,
+    series: `route:${first.remote_name}`,
+    name: nameOr(first.remote_name, first.ip),
     state: "up",
     why: "",
     since: timeOf(first.start),

@@ -2,7 +2,7 @@
 // docs/reference/problems.md defines the terms.
 
 import { count, duration, many, timeOf } from "./format.ts";
-import type { RegionLoss, Statusz } from "./shapes/statusz.ts";
+import type { RegionLoss } from "./shapes/statusz.ts";
 import type { SuperClusterTotals } from "./shapes/superclusterz.ts";
 
 /** The counts that are reported separately, by their names in /superclusterz. */
@@ -41,17 +41,6 @@ export function lossCountsOf(losses: readonly RegionLoss[]): Record<LossCount, n
 /** Such as "2,977 messages lost and 46 unconfirmed in the last hour"; "" without incidents. */
 export function lossSummary(losses: readonly RegionLoss[] = []): string {
   return losses.length === 0 ? "" : amountText(losses, "", " in the last hour");
-}
-
-/** Like lossSummary(), but without incidents it says whether every region has reported its losses. */
-export function recentLossesText({ losses, regions }: Pick<Statusz, "losses" | "regions">): string {
-  // Only a tunnel has `connections`. It expects no reports, and shows other regions' losses on another page.
-  const silent = regions.filter(
-    ({ link, report, connections }) => link !== "own" && !report && !connections,
-  ).length;
-  const none =
-    silent === 0 ? "no loss recorded in the last hour" : `losses unknown in ${many(silent, "region")}`;
-  return lossSummary(losses) || none;
 }
 
 /** Such as "unknown losses in 2 incidents and at 1 server"; "" if all losses were counted. */

@@ -1,11 +1,10 @@
 // Turns /statusz and /superclusterz into text, for `isthmus status` and the dashboard.
 
 import { duration, many, timeOf } from "./format.ts";
-import { lossSummary } from "./losses.ts";
 import type { RegionProblem, RegionStatus, Statusz } from "./shapes/statusz.ts";
 import type { SuperClusterLink } from "./shapes/superclusterz.ts";
 
-type Findings = Pick<Statusz, "problems" | "notices" | "losses">;
+type Findings = Pick<Statusz, "problems" | "notices">;
 
 /** The problems, and then the notices. */
 export function findingsOf({ problems, notices = [] }: Findings): RegionProblem[] {
@@ -16,12 +15,6 @@ export function findingsOf({ problems, notices = [] }: Findings): RegionProblem[
 export function findingsText({ problems, notices = [] }: Findings, none = "no problems"): string {
   const text = problems.length === 0 ? none : many(problems.length, "problem");
   return notices.length === 0 ? text : `${text}, ${many(notices.length, "notice")}`;
-}
-
-/** Like findingsText(), with the losses of the last hour: "no problems now; 7 messages lost in the …". */
-export function summaryText(findings: Findings, none: string): string {
-  if (findings.losses === undefined) return findingsText(findings, none);
-  return `${findingsText(findings, `${none} now`)}; ${lossSummary(findings.losses)}`;
 }
 
 /** Such as "late: WAN". */

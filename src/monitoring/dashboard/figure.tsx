@@ -1,13 +1,25 @@
 // One key figure in the row above a map, with its label and a line of detail.
 
 import type { JSX } from "preact";
+import { StateIcon } from "./state.tsx";
 
-export function Figure({ name, text, more }: { name: string; text: string; more: string }): JSX.Element {
+export interface FigureProps {
+  readonly name: string;
+  readonly text: string;
+  readonly more: string;
+  /** A figure that is "up" looks like one without a state, so that only faults draw the eye. */
+  readonly state?: "up" | "degraded" | "down";
+}
+
+export function Figure({ name, text, more, state = "up" }: FigureProps): JSX.Element {
   return (
-    <div>
+    <div class={state === "up" ? "tile" : `tile is-broken is-${state}`}>
       <dt>{name}</dt>
       <dd>
-        <strong>{text}</strong>
+        <strong>
+          {state !== "up" && <StateIcon state={state} />}
+          {text}
+        </strong>
         <span>{more}</span>
       </dd>
     </div>

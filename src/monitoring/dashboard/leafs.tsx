@@ -1,14 +1,16 @@
-// The leaf nodes page: all configured remotes, and a paged table of connected leaf nodes.
+// The leaf nodes page: the missing edge servers, all configured remotes, and a paged table of connected leaf
+// nodes.
 
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
-import { bytes, count, duration, millisOf } from "../api/format.ts";
-import { compressionText, type LinkSummary, remoteLink } from "../api/links.ts";
+import { bytes, count, duration, millisOf, timeOf } from "../api/format.ts";
+import { compressionText, type LinkSummary, nameOr, remoteLink } from "../api/links.ts";
 import type { Leaf, Leafz } from "../api/shapes/leafz.ts";
+import type { KnownServer } from "../api/shapes/statusz.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
-import { hrefOf, useDebounced, usePage, usePolled } from "./hooks.ts";
-import { Name, StateBadge } from "./state.tsx";
+import { hrefOf, useDebounced, useLive, usePage, usePolled } from "./hooks.ts";
+import { Badge, Name, StateBadge } from "./state.tsx";
 import { type Column, Field, figure, Pager, Table } from "./table.tsx";
 
 const LIMIT = 50;
@@ -19,7 +21,7 @@ const COLUMNS: readonly Column<Leaf>[] = [
     sort: "name",
     cell: (leaf) => (
       <a href={hrefOf("links", leaf.remote === undefined ? `leaf:${leaf.id}` : `remote:${leaf.remote}`)}>
-        <Name text={leaf.name} />
+        <Name text={nameOr(leaf.name, leaf.ip)} />
       </a>
     ),
   },
@@ -55,6 +57,36 @@ const REMOTE_COLUMNS: readonly Column<LinkSummary>[] = [
   figure("Reconnects", ({ reconnects }) => count(reconnects)),
 ];
 
+const ABSENT_COLUMNS: readonly Column<KnownServer>[] = [
+  { title: "Name", cell: ({ name }) => <Name text={name} /> },
+  { title: "Host", cell: ({ host }) => <bdi>{host}</bdi> },
+  { title: "State", cell: ({ state }) => <Badge icon="down" text={state} /> },
+  { title: "Since", cell: ({ since }) => clock(timeOf(since), Date.now()) },
+];
+
+const ABSENT_LIMIT = 10;
+
+function AbsentEdges(): JSX.Element | null {
+  const { absent = 0, absent_servers: servers = [] } = useLive().snapshot?.status.edges ?? {};
+  const page = usePage(ABSENT_LIMIT, servers.length);
+  if (absent === 0) return null;
+  return (
+    <section class="panel" aria-label="Missing edge servers">
+      <div class="bar">
+        <h2>Missing edge servers</h2>
+        <Pager {...page} total={servers.length} what={absent > servers.length ? "most recent" : "servers"} />
+      </div>
+      <Table
+        label="Missing edge servers"
+        columns={ABSENT_COLUMNS}
+        rows={servers.slice(page.offset, page.offset + page.limit)}
+        keyOf={({ name, host, state }) => `${name} ${host} ${state}`}
+        empty=""
+      />
+    </section>
+  );
+}
+
 export function LeafsPage({ path: [cluster = ""] }: { path: readonly string[] }): JSX.Element {
   const [filter, setFilter] = useState(cluster);
   const [sort, setSort] = useState("name");
@@ -66,6 +98,7 @@ export function LeafsPage({ path: [cluster = ""] }: { path: readonly string[] })
   const remotes = (response?.remotes ?? []).map((remote) => remoteLink(remote, undefined));
   return (
     <>
+      <AbsentEdges />
       {remotes.length > 0 && (
         <section class="panel" aria-label="Remotes">
           <h2>Configured hubs</h2>

@@ -10,7 +10,6 @@ import { AccountsPanel } from "./accounts.tsx";
 import { clock } from "./clock.ts";
 import { HistoryCharts } from "./history.tsx";
 import { hrefOf, useFirst, useLive } from "./hooks.ts";
-import { seriesKey } from "./rates.ts";
 import { Name, StateBadge } from "./state.tsx";
 import { Choice, type Column, figure, Table } from "./table.tsx";
 
@@ -101,7 +100,7 @@ function LinkView({ link, now }: { link: LinkSummary; now: number }): JSX.Elemen
           The charts add up all connections to <bdi>{link.cluster}</bdi>.
         </p>
       )}
-      <HistoryCharts name={seriesKey(link)} />
+      <HistoryCharts name={link.series} />
       {link.kind === "gateway" && (
         <AccountsPanel gateway={link.name} isTunnel={link.tunneled !== undefined} now={now} />
       )}

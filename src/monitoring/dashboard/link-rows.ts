@@ -1,6 +1,6 @@
 // The rows of the table of links: rates, and what was sent today and this month.
 
-import type { LinkSummary } from "../api/links.ts";
+import { isAccepted, type LinkSummary } from "../api/links.ts";
 import type { Historyz } from "../api/shapes/history.ts";
 import type { Card } from "./cards.ts";
 import { type Rate, rateOf } from "./rates.ts";
@@ -19,9 +19,14 @@ export type Figure = Exclude<keyof LinkRow, "key" | "name" | "state">;
 
 /**
  * Returns a row for each gateway, each route, and each cluster that leaf node links lead to. The rows are
- * sorted by name, or by the figure `order`, largest first.
+ * sorted by name with the edge servers last, or by the figure `order`, largest first.
  */
-export function rowsOf(cards: readonly Card[], history: Historyz, order: Figure | "name"): LinkRow[] {
+export function rowsOf(
+  cards: readonly Card[],
+  routes: readonly LinkSummary[],
+  history: Historyz,
+  order: Figure | "name",
+): LinkRow[] {
   const row = (link: LinkSummary, { name, state }: Pick<Card, "name" | "state"> = link): LinkRow => ({
     key: link.key,
     name,
@@ -33,11 +38,12 @@ export function rowsOf(cards: readonly Card[], history: Historyz, order: Figure 
     dayBytes: link.sent?.today.wire_bytes ?? null,
     monthBytes: link.sent?.month.wire_bytes ?? null,
   });
-  const rows = cards.flatMap((card) =>
-    card.kind === "gateway" || card.kind === "route"
-      ? card.links.map((link) => row(link))
-      : row(card.links[0]!, card),
-  );
-  if (order === "name") return rows.sort((a, b) => (a.name < b.name ? -1 : 1));
+  const rows = cards
+    .flatMap((card) =>
+      card.kind === "gateway" ? card.links.map((link) => row(link)) : row(card.links[0]!, card),
+    )
+    .concat(routes.map((link) => row(link)));
+  const rank = (each: LinkRow): number => Number(isAccepted(each));
+  if (order === "name") return rows.sort((a, b) => rank(a) - rank(b) || (a.name < b.name ? -1 : 1));
   return rows.sort((a, b) => (b[order] ?? -1) - (a[order] ?? -1));
 }

@@ -3,14 +3,14 @@
 import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { bytes, bytesPerSecond, perSecond } from "../api/format.ts";
-import type { Historyz } from "../api/shapes/history.ts";
 import type { Card } from "./cards.ts";
 import { hrefOf } from "./hooks.ts";
 import { type Figure, type LinkRow, rowsOf } from "./link-rows.ts";
+import type { LiveSnapshot } from "./live.ts";
 import { Name, StateIcon } from "./state.tsx";
 import { type Column, figure, Pager, Table } from "./table.tsx";
 
-const LIMIT = 20;
+const LIMIT = 10;
 
 const column = (title: string, key: Figure, text: (value: number | null) => string): Column<LinkRow> =>
   figure(title, (row) => text(row[key]), key);
@@ -34,10 +34,17 @@ const COLUMNS: readonly Column<LinkRow>[] = [
   column("Sent this month", "monthBytes", bytes),
 ];
 
-export function LinkTable({ cards, history }: { cards: readonly Card[]; history: Historyz }): JSX.Element {
+export function LinkTable({
+  cards,
+  snapshot,
+}: {
+  cards: readonly Card[];
+  snapshot: LiveSnapshot;
+}): JSX.Element {
   const [sort, setSort] = useState<Figure | "name">("name");
   const [offset, setOffset] = useState(0);
-  const rows = rowsOf(cards, history, sort);
+  const routes = snapshot.links.filter(({ kind }) => kind === "route");
+  const rows = rowsOf(cards, routes, snapshot.history, sort);
   return (
     <section class="panel link-table" aria-label="Rates">
       {rows.length > LIMIT && (

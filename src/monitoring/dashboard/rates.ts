@@ -5,18 +5,13 @@ import type { Historyz, Series } from "../api/shapes/history.ts";
 
 export type Rate = Extract<keyof Series, `${"out" | "in"}_${string}`>;
 
-/** All leaf node connections to one cluster share a series. */
-export function seriesKey({ kind, name, cluster }: LinkSummary): string {
-  return `${kind}:${kind === "gateway" || kind === "route" ? name : cluster}`;
-}
-
 /** Returns the sum of one rate over these links, for each sample. */
 export function ratesOf(
   { at, series }: Historyz,
   links: readonly LinkSummary[],
   rate: Rate,
 ): (number | null)[] {
-  const columns = [...new Set(links.map(seriesKey))].map((key) => series[key]?.[rate] ?? []);
+  const columns = [...new Set(links.map((link) => link.series))].map((key) => series[key]?.[rate] ?? []);
   return at.map((_, i) => {
     const values = columns.flatMap((column) => column[i] ?? []);
     return values.length === 0 ? null : values.reduce((a, b) => a + b, 0);

@@ -1,46 +1,57 @@
-// Shows a region's servers: our own region's in the centre of the map, and other regions' on their cards.
+// Shows servers by name: our own region's in the centre of the map, and other regions' on their cards.
 
 import type { JSX } from "preact";
-import { duration, many, timeOf } from "../api/format.ts";
-import { LINK_STATES, type LinkHealth, type LinkSummary } from "../api/links.ts";
+import { duration, timeOf } from "../api/format.ts";
+import type { LinkHealth } from "../api/links.ts";
 import { roleText } from "../api/regions.ts";
 import type { OwnRegion } from "../api/shapes/gatewayz.ts";
-import type { RegionReport } from "../api/shapes/statusz.ts";
+import type { Card } from "./cards.ts";
+import { hrefOf } from "./hooks.ts";
 import type { LiveSnapshot } from "./live.ts";
+import { type Members, membersOf } from "./members.ts";
 import { Name, StateIcon } from "./state.tsx";
 
-export function Centre({ snapshot: { varz, region, links, now } }: { snapshot: LiveSnapshot }): JSX.Element {
+const OWN_LABEL = "Servers of this region";
+
+export function Centre({ snapshot }: { snapshot: LiveSnapshot }): JSX.Element {
+  const { varz, status, region, now } = snapshot;
+  const { name = "", servers = [] } = status.regions[0] ?? {};
+  const noteOf = (server: string): string => (server === varz.server_name ? "this server" : "");
   return (
     <div class="centre">
-      <span class="kind">{region === undefined ? "This server" : "This region"}</span>
-      <Name text={region?.name ?? varz.gateway?.name ?? varz.server_name} />
+      <span class="card-head kind">
+        {name !== "" ? "This region" : servers.length > 1 ? "This cluster" : "This server"}
+      </span>
+      <span class="card-name">
+        <Name text={region?.name ?? (name || varz.cluster?.name || varz.server_name)} />
+      </span>
       {region === undefined ? (
-        <span class="quiet">
-          {many(varz.connections, "client")} · {many(varz.subscriptions, "subscription")}
-        </span>
+        <MemberList label={OWN_LABEL} members={membersOf(servers, now, noteOf)} />
       ) : (
-        <OwnServers region={region} links={links} now={now} />
+        <Pair region={region} snapshot={snapshot} />
       )}
     </div>
   );
 }
 
-function OwnServers(props: { region: OwnRegion; links: readonly LinkSummary[]; now: number }): JSX.Element {
-  const { region, links, now } = props;
+/** The sidecars of our region, with their roles. */
+function Pair({
+  region,
+  snapshot: { links, now },
+}: {
+  region: OwnRegion;
+  snapshot: LiveSnapshot;
+}): JSX.Element {
   const isOneMissing = links.some(({ kind, name }) => kind === "gateway" && name === region.name);
   const age = duration(Math.max(0, now - (timeOf(region.since) ?? now)));
+  const named = region.servers.map((server) => ({
+    name: server.name,
+    state: iconOf(server),
+    note: [server.link === "self" ? "this server" : "", roleText(server)].filter(Boolean).join(", "),
+  }));
   return (
     <>
-      <ul class="members" aria-label="Servers of this region">
-        {region.servers.map((server) => (
-          <li key={server.name} class="member">
-            <StateIcon state={iconOf(server)} />
-            <Name text={server.name} />
-            {server.link === "self" && <span class="quiet">this server</span>}
-            <bdi class="role">{roleText(server)}</bdi>
-          </li>
-        ))}
-      </ul>
+      <MemberList label={OWN_LABEL} members={{ named, rest: "" }} />
       {isOneMissing && <span class="why">A listed server has not answered yet</span>}
       <span class="kind">
         {region.active === "" ? "No server is active" : `Last change ${age} ago: ${region.reason}`}
@@ -54,30 +65,52 @@ function iconOf({ role, link }: OwnRegion["servers"][number]): LinkHealth {
   return role === "active" ? "up" : role === "standby" ? "standby" : "connecting";
 }
 
-/**
- * Lists the servers of another region. Shows nothing if the region is a single gateway without server names.
- */
-export function RegionServers(props: {
-  links: readonly LinkSummary[];
-  report: RegionReport | undefined;
-}): JSX.Element | null {
-  const { links, report } = props;
-  const connectedText = (name: string): string =>
-    name === report?.active ? "active" : (report?.standbys ?? 0) > 0 ? "standby" : "connected";
-  if (links.every(({ name, cluster }) => name === cluster)) return null;
+export function RegionServers({ card, now }: { card: Card; now: number }): JSX.Element {
+  const { name, servers = [], report } = card;
+  const roleOf = (server: string): string => {
+    if (report === undefined || report.standbys === 0) return "";
+    return server === report.active ? "active" : "standby";
+  };
+  return <MemberList label={`Servers of ${name}`} members={membersOf(servers, now, roleOf)} />;
+}
+
+interface MemberListProps {
+  readonly label: string;
+  readonly members: Members;
+  /** The page that lists the servers that are not named. */
+  readonly restHref?: string | undefined;
+  /** Two columns. */
+  readonly isDense?: boolean;
+}
+
+export function MemberList({
+  label,
+  members: { named, rest },
+  restHref,
+  isDense,
+}: MemberListProps): JSX.Element {
   return (
-    <span class="members">
-      {links
-        .toSorted((a, b) => (a.name < b.name ? -1 : 1))
-        .map(({ key, name, cluster, state, why }) => (
-          <span key={key} class="member" title={why}>
-            <StateIcon state={state} />
-            <Name text={name === cluster ? "not seen yet" : name} />
-            <span class="role">
-              {state === "up" ? connectedText(name) : LINK_STATES[state].toLowerCase()}
-            </span>
-          </span>
-        ))}
-    </span>
+    <>
+      {named.length > 0 && (
+        <ul class={isDense ? "members is-dense" : "members"} aria-label={label}>
+          {named.map(({ name, state, note, link }, i) => (
+            <li key={link ?? i} class={`member is-${state}`}>
+              <StateIcon state={state} />
+              {link === undefined ? (
+                <Name text={name} />
+              ) : (
+                <a href={hrefOf("links", link)}>
+                  <Name text={name} />
+                </a>
+              )}
+              {note !== "" && <bdi class="role">{note}</bdi>}
+            </li>
+          ))}
+        </ul>
+      )}
+      {rest !== "" && (
+        <span class="more quiet">{restHref === undefined ? rest : <a href={restHref}>{rest}</a>}</span>
+      )}
+    </>
   );
 }

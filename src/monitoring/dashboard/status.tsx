@@ -1,13 +1,14 @@
-// Shows /statusz or /superclusterz as `isthmus status` does: a summary for the header, and the lists of
-// problems, notices and losses.
+// Shows /statusz or /superclusterz as `isthmus status` does: a summary for the header, the lists of problems
+// and notices, and the losses.
 
 import type { JSX } from "preact";
-import { lossLine } from "../api/losses.ts";
 import type { RegionProblem, Statusz } from "../api/shapes/statusz.ts";
 import type { Superclusterz } from "../api/shapes/superclusterz.ts";
-import { accountsText, ageText, findingsText, summaryText, unreportedRegions } from "../api/status.ts";
-import { useLive } from "./hooks.ts";
+import { accountsText, ageText, findingsText, unreportedRegions } from "../api/status.ts";
+import { Figure } from "./figure.tsx";
+import { hrefOf, useLive } from "./hooks.ts";
 import type { Live } from "./live.ts";
+import { incidentsOf, LOSSES_TITLE, lossFigure } from "./loss-texts.ts";
 import { Name, type ShownState, StateIcon } from "./state.tsx";
 
 export function Summary(): JSX.Element {
@@ -26,7 +27,7 @@ function summaryOf({ findings, superCluster, isTunnel, error }: Live): [ShownSta
   const { problems, losses } = findings;
   if (problems.length > 0) return [worstOf(problems), findingsText(findings)];
   const none = isAllKnown(findings) ? "No problems" : "No known problems";
-  return [losses === undefined ? "up" : "degraded", summaryText(findings, none)];
+  return ["up", findingsText(findings, losses === undefined ? none : `${none} now`)];
 }
 
 function isAllKnown(findings: Superclusterz | Statusz): boolean {
@@ -41,7 +42,7 @@ function worstOf(problems: readonly RegionProblem[]): ShownState {
 }
 
 export function Problems(): JSX.Element | null {
-  const { snapshot, findings: status, isTunnel } = useLive();
+  const { snapshot, findings: status } = useLive();
   if (snapshot === null || status === null) return null;
   const { now } = snapshot;
   return (
@@ -62,7 +63,6 @@ export function Problems(): JSX.Element | null {
           ))}
         </ul>
       )}
-      {!isTunnel && <Unknown status={snapshot.status} />}
     </>
   );
 }
@@ -123,7 +123,8 @@ export function Reason({ text, from }: { text: string; from: string | null }): J
   );
 }
 
-function Unknown({ status: { regions } }: { status: Statusz }): JSX.Element {
+/** Says why nothing is known about some regions. */
+export function Unknown({ status: { regions } }: { status: Statusz }): JSX.Element {
   return (
     <>
       {unreportedRegions(regions).map(({ names, why }) => (
@@ -135,7 +136,7 @@ function Unknown({ status: { regions } }: { status: Statusz }): JSX.Element {
   );
 }
 
-/** Maximum number of losses shown here. */
+/** Maximum number of incidents shown here. */
 const LOSSES_MAX = 3;
 
 /** The losses of the last hour, which remain visible after their cause has ended. */
@@ -143,23 +144,30 @@ export function Losses(): JSX.Element | null {
   const { findings, isTunnel } = useLive();
   const { losses = [], now = "" } = findings ?? {};
   if (losses.length === 0) return null;
-  const more = losses.length - LOSSES_MAX;
+  const { state, text, more } = lossFigure(losses);
+  const hidden = losses.length - LOSSES_MAX;
   return (
-    <ul class="problems is-degraded" aria-label="Losses">
-      {losses.slice(0, LOSSES_MAX).map((loss, i) => (
-        <li key={i}>
-          <StateIcon state="degraded" />
-          <p>
-            <bdi>{lossLine(loss, now)}</bdi>
-            {i === LOSSES_MAX - 1 && more > 0 && (
-              <span class="quiet">
-                {" "}
-                · {more} more in {isTunnel ? "/superclusterz" : "the timeline"}
-              </span>
-            )}
-          </p>
-        </li>
-      ))}
-    </ul>
+    <section class={`losses is-${state}`} aria-label="Losses">
+      <dl>
+        <Figure name={LOSSES_TITLE} text={text} more={more} state={state} />
+      </dl>
+      <ul>
+        {incidentsOf(losses, now)
+          .slice(0, LOSSES_MAX)
+          .map((incident, i) => (
+            <li key={i}>
+              <b>
+                <bdi>{incident.head}</bdi>
+              </b>
+              : <bdi>{incident.text}</bdi>
+            </li>
+          ))}
+        {hidden > 0 && (
+          <li class="quiet">
+            and {hidden} more in {isTunnel ? "/superclusterz" : <a href={hrefOf("timeline")}>the timeline</a>}
+          </li>
+        )}
+      </ul>
+    </section>
   );
 }

@@ -59,8 +59,7 @@ export function SuperClusterMap({
       <svg class="lines" viewBox={`0 0 100 ${height}`} preserveAspectRatio="none" aria-hidden="true">
         {lines.map(({ link, from, to, isRightward }, i) => {
           const shift = isRightward ? -APART : APART;
-          const isBusy = link.state !== "stopped" && (link.totals.bytes_per_second ?? 0) > 0;
-          const style = `track is-${DELIVERY_ICONS[link.state]} ${isBusy ? "is-busy" : ""}`;
+          const style = `track is-${DELIVERY_ICONS[link.state]}`;
           return (
             <line key={i} class={style} x1={from[0]} y1={from[1] + shift} x2={to[0]} y2={to[1] + shift} />
           );
@@ -117,7 +116,7 @@ function RegionCard(props: { region: SuperClusterRegion; place: Place; isOwn: bo
         </>
       ) : (
         servers.map((server, i) => (
-          <span key={i} class="member">
+          <span key={i} class={`member is-${ownStateOf(server).icon}`}>
             <StateIcon state={ownStateOf(server).icon} />
             <PageLink path={[name, server.name]} />
             <span class="role">{ownStateOf(server).text}</span>

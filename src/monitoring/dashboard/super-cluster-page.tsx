@@ -172,8 +172,14 @@ function LinkFigures(props: {
         name="Links in time"
         text={`${byState.get("in time")?.length ?? 0} of ${links.length}`}
         more={others.join(", ") || (longest < 0 ? "" : `delay up to ${duration(longest)}`)}
+        state={byState.has("stopped") ? "down" : byState.has("late") ? "degraded" : "up"}
       />
-      <Figure name="Servers" text={String(servers.length)} more={serversText(servers)} />
+      <Figure
+        name="Servers"
+        text={String(servers.length)}
+        more={serversText(servers)}
+        state={servers.some(({ state }) => state === "missing") ? "down" : "up"}
+      />
     </>
   );
 }

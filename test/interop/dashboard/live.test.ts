@@ -6,7 +6,13 @@ import { bytes, count } from "../../../src/monitoring/api/format.ts";
 import { gatewayz, outbound } from "../../lab/monitoring/gatewayz.ts";
 import { leafs } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { describeInBrowser, launchBrowser, openPage, type Watched } from "../../lab/tools/browser.ts";
+import {
+  describeInBrowser,
+  launchBrowser,
+  openPage,
+  type Watched,
+  wireStyles,
+} from "../../lab/tools/browser.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
 import { Regions } from "./regions.ts";
@@ -62,13 +68,9 @@ describeInBrowser("the dashboard", () => {
       await page.getByRole("status").getByText("No known problems").waitFor();
     });
 
-    test("animates lines with traffic, unless the user prefers reduced motion", async () => {
-      const still = await openPage(browser, regions.url, { reducedMotion: "reduce" });
-      const moving = (one: Page): Promise<number> => one.evaluate("document.getAnimations().length");
-      await still.page.locator(".track.is-busy").first().waitFor({ state: "attached" });
-      expect(await moving(still.page)).toBe(0);
-      await until("busy tracks move", async () => (await moving(page)) > 0);
-      await still.page.context().close();
+    test("draws working links as solid lines, and nothing moves", async () => {
+      expect(await wireStyles(page)).toEqual(["solid", "solid", "solid"]);
+      expect(await page.evaluate("document.getAnimations().length")).toBe(0);
     });
 
     test("opens every tab without errors, warnings or violations of the content security policy", async () => {
@@ -124,6 +126,7 @@ describeInBrowser("the dashboard", () => {
       await virginia.kill();
       await card("virginia").getByText("Down").waitFor();
       await card("virginia").getByText("Dial Failed").waitFor();
+      expect(await wireStyles(page)).toEqual(["dashed", "solid", "solid"]);
       const { outbound_gateways } = await gatewayz(regions.isthmus);
       expect(outbound_gateways!["virginia"]).toMatchObject({ reason: "Dial Failed" });
       await page.getByRole("list", { name: "Problems" }).getByText("not connected to virginia").waitFor();

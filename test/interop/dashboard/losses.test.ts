@@ -181,15 +181,16 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
   );
 
   describeInBrowser("the dashboard", () => {
-    test("has the loss in its header, its figures and its timeline", async () => {
+    test("has the loss once in a tile, and in its timeline", async () => {
       const browser = await launchBrowser();
       try {
         const { page, complaints } = await openPage(browser, `${world.member("east/1").monitorUrl}/ui/`);
-        await page
-          .locator(".health.is-degraded", { hasText: /\d+ messages lost.* in the last hour/ })
-          .waitFor();
-        await page.getByRole("list", { name: "Losses" }).getByText("between east and west").waitFor();
-        expect(await page.locator(".figures").textContent()).toMatch(/\d+ messages lost/);
+        const tile = page.getByRole("region", { name: "Losses" });
+        await tile.getByText("between east and west").waitFor();
+        expect(await tile.locator("dd strong").textContent()).toMatch(/^≥\s[1-9][\d,]*$/);
+        expect((await page.locator("#app").textContent())!.match(/(messages|possibly) lost/gi)).toEqual([
+          "Messages lost",
+        ]);
         await page.getByRole("tab", { name: "Timeline" }).click();
         const event = page.locator('.event[data-kind="loss"]', { hasText: "between east and west" });
         expect(await event.textContent()).toMatch(

@@ -4,12 +4,15 @@
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
+import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
 import { MonitorServer } from "../../../src/monitoring/server.ts";
 import {
+  changed,
   describeInBrowser,
   launchBrowser,
   lowContrasts,
   openPage,
+  overlaps,
   PHONE,
   tooWide,
   type Watched,
@@ -209,7 +212,10 @@ describeInBrowser("the page", () => {
     await changed(page, "gatewayz", (gatewayz: Gatewayz) => void Object.assign(gatewayz, { region }));
     await page.getByText(/Last change .* ago: it is shutting down/).waitFor();
     const rows = page.getByRole("list", { name: "Servers of this region" }).getByRole("listitem");
-    expect(await rows.allTextContents()).toEqual(["home/1this serverstandby, missing WEST", "home/2active"]);
+    expect(await rows.allTextContents()).toEqual([
+      "home/1this server, standby, missing WEST",
+      "home/2active",
+    ]);
   });
 
   test("a suggested account that comes late does not change what is being typed", async () => {
@@ -351,10 +357,48 @@ describeInBrowser("the page", () => {
     expect(lines).toContainEqual(expect.stringContaining("<i>billing</i>, sid 1, by orders.*"));
   });
 
+  test("keeps the map readable with 500 edges, 12 regions and long names", async () => {
+    const instance = peopled();
+    const long = (name: string) => `${name}.${"long-".repeat(12)}example.com`;
+    for (let i = 1; i < 460; i++) instance.spoke(long(`edge-${i}`));
+    const { page, complaints } = await open(instance);
+    await changed(page, "statusz", (status: Statusz) => {
+      const servers = (length: number, name: string, state: string) =>
+        Array.from({ length }, (_, i) => ({
+          name: long(`${name}-${i}`),
+          host: "",
+          state,
+          since: status.now,
+        }));
+      const regions = Array.from({ length: 10 }, (_, i) => ({
+        name: long(`region-${i}`),
+        link: "up",
+        servers: [...servers(30, "server", "up"), ...servers(i % 2, "stopped", "missing")],
+      }));
+      const edges = { connected: 460, absent: 40, absent_servers: servers(40, "shop", "refused") };
+      Object.assign(status, { regions: [...status.regions, ...regions], edges });
+    });
+    const card = page.getByRole("region", { name: "Edge servers" });
+    await card.getByText("500 edge servers").waitFor();
+    expect(await card.locator(".member").first().textContent()).toBe(`${long("shop-0")}refused for 1 s`);
+    for (const width of [1_440, 1_000, 390]) {
+      await page.setViewportSize({ width, height: 844 });
+      expect([width, await overlaps(page), await tooWide(page)]).toEqual([width, [], []]);
+      expect((await card.boundingBox())!.height).toBeLessThan(844);
+    }
+    for (const colorScheme of ["light", "dark"] as const) {
+      await page.emulateMedia({ colorScheme });
+      expect(await lowContrasts(page)).toEqual([]);
+    }
+    await card.getByRole("link", { name: "and 35 more missing or refused" }).click();
+    await page.getByRole("table", { name: "Missing edge servers" }).getByText(long("shop-9")).waitFor();
+    expect([await tooWide(page), complaints]).toEqual([[], []]);
+  });
+
   test("loads 10,000 accounts and 1,000 leaf nodes in pages", async () => {
     const instance = crowded();
     const { page, complaints } = await open(instance);
-    await page.getByText("and 995 more leaf nodes").waitFor();
+    await page.getByText("and 988 more connected").waitFor();
     const sizes: number[] = [];
     page.on("response", (response) => {
       if (response.url().includes("z"))
@@ -385,15 +429,6 @@ describeInBrowser("the page", () => {
     expect(complaints).toEqual([]);
   }, 240_000);
 });
-
-/** Changes the answers of an endpoint on their way to the page. */
-async function changed<T>(page: Page, endpoint: string, change: (document: T) => void): Promise<void> {
-  await page.route(`**/${endpoint}`, async (route) => {
-    const document = (await (await route.fetch()).json()) as T;
-    change(document);
-    await route.fulfill({ json: document });
-  });
-}
 
 function crowded(): MonitoredInstance {
   const instance = new MonitoredInstance();

@@ -47,7 +47,7 @@ describeInBrowser("the dashboard", () => {
         const superCluster = (await (await route.fetch()).json()) as Superclusterz;
         await route.fulfill({ json: withLongestTexts(superCluster) });
       });
-      await untilShown(page, ".health", "1,234,567 messages lost");
+      await untilShown(page, ".losses", "1,234,567");
       await expectWholeMatrix(page);
       await page.unrouteAll({ behavior: "wait" });
 
@@ -72,7 +72,7 @@ async function expectWholeMatrix(page: Page): Promise<void> {
   expect(hiddenPixels, text).toBeLessThanOrEqual(0);
 }
 
-/** Adds losses of every kind. Without a problem, the header shows their sum, which is its longest text. */
+/** Adds losses of every kind, so that their tile has its longest texts. */
 function withLongestTexts(superCluster: Superclusterz): Superclusterz {
   const counts = { lost_messages: 1_234_567, unconfirmed_messages: 123_456 };
   const loss = {

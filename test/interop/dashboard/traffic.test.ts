@@ -62,7 +62,7 @@ describeInBrowser("the traffic page", () => {
 
   test("opens from a line of the map, and leads to the link's details and back", async () => {
     const { page } = await open(crowded(), "map");
-    const { x, y, width, height } = (await page.locator('.lines a[href$="/EAST"]').boundingBox())!;
+    const { x, y, width, height } = (await page.locator('.wire[href$="/EAST"]').boundingBox())!;
     await page.mouse.click(x + width / 2, y + height / 2);
     await beginsWith(page, "Totals", "from EAST");
     expect(await page.getByLabel("Region").inputValue()).toBe("EAST");

@@ -37,6 +37,10 @@ const hidden = { requests: 0, since: 0, show: async () => {} };
 
 const shows = (selector: string, text: string | RegExp) => untilShown(watched.page, selector, text);
 
+const trackStyles = (): Promise<string[]> =>
+  watched.page.evaluate(`[...document.querySelectorAll(".track")]
+    .map((track) => getComputedStyle(track).strokeDasharray === "none" ? "solid" : "dashed")`);
+
 async function openHidden(): Promise<void> {
   const { page } = await openPage(browser, `${url}#/traffic`);
   await page.getByLabel("Sent").first().waitFor();
@@ -92,6 +96,7 @@ describeInBrowser("the dashboard", () => {
       await shows(".figures div", /Money saved–needs a price/);
       await page.getByLabel("Price per GB").fill("999999");
       await shows(".figures div", /Money saved[12],\d{3}\.\d\d/);
+      expect(await trackStyles()).toEqual(["solid", "solid"]);
       const tabs = await page.getByRole("tab").allTextContents();
       expect(tabs).toEqual(["Overview", "Traffic", "This tunnel", "Timeline", "Explain"]);
     });
@@ -157,6 +162,7 @@ describeInBrowser("the dashboard", () => {
       await shows('[aria-label="Links"] tr', /^westeast.*[?≥]/);
       await shows(".figures div", /^Messages lost, all time[?≥].*unknown losses at \d server/);
       await shows('[aria-label="Problems"] li', /west.*Remedy: \w+/);
+      expect(await trackStyles()).toEqual(["dashed", "dashed"]);
       await shows(".health.is-down", /\d problem/);
       expect([await lowContrasts(watched.page), watched.complaints]).toEqual([[], []]);
     });

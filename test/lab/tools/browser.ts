@@ -66,6 +66,37 @@ export function tooWide(page: Page): Promise<string[]> {
     .map((element) => element.outerHTML.slice(0, 80))`);
 }
 
+/** The style of each line of a router's map, such as "solid". */
+export function wireStyles(page: Page): Promise<string[]> {
+  return page.evaluate(
+    `[...document.querySelectorAll(".wire")].map((wire) => getComputedStyle(wire).borderTopStyle)`,
+  );
+}
+
+/** The parts of a router's map that overlap each other, or that stick out of their card or the map. */
+export function overlaps(page: Page): Promise<string[]> {
+  return page.evaluate(`[[".centre, .card-body", ".map"], [".member, .more, .flows", ".centre, .card-body"],
+      [".member .name, .member .role", ".member"]].flatMap(([selector, frame]) => {
+    const all = [...document.querySelectorAll(selector)];
+    const box = (element) => element.getBoundingClientRect();
+    const meet = (a, b) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1 &&
+      Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 1;
+    const leaves = (a, b) => a.left < b.left || a.right > b.right || a.top < b.top || a.bottom > b.bottom;
+    return all
+      .filter((a) => leaves(box(a), box(a.closest(frame))) || all.some((b) => a !== b && meet(box(a), box(b))))
+      .map((element) => element.textContent.slice(0, 80));
+  })`);
+}
+
+/** Changes the answers of an endpoint on their way to the page. */
+export async function changed<T>(page: Page, endpoint: string, change: (document: T) => void): Promise<void> {
+  await page.route(`**/${endpoint}`, async (route) => {
+    const document = (await (await route.fetch()).json()) as T;
+    change(document);
+    await route.fulfill({ json: document });
+  });
+}
+
 /** Waits until an element of this selector has the text. The error has the text of the page. */
 export async function untilShown(page: Page, selector: string, hasText: string | RegExp): Promise<void> {
   try {

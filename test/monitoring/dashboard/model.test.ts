@@ -24,10 +24,9 @@ import type { Historyz } from "../../../src/monitoring/api/shapes/history.ts";
 import type { Leaf, Leafz } from "../../../src/monitoring/api/shapes/leafz.ts";
 import type { Routez } from "../../../src/monitoring/api/shapes/routez.ts";
 import type { RegionStatus } from "../../../src/monitoring/api/shapes/statusz.ts";
-import { type Card, cardsOf, cardsOnMap } from "../../../src/monitoring/dashboard/cards.ts";
+import { cardsOf, worstFirst } from "../../../src/monitoring/dashboard/cards.ts";
 import { languageOf } from "../../../src/monitoring/dashboard/clock.ts";
 import { rowsOf } from "../../../src/monitoring/dashboard/link-rows.ts";
-import { placesOf } from "../../../src/monitoring/dashboard/map-places.ts";
 import { ratesOf } from "../../../src/monitoring/dashboard/rates.ts";
 
 describe("figures", () => {
@@ -83,13 +82,7 @@ describe("figures", () => {
 
 test("the rates of links are added sample by sample, and a shared series counts once", () => {
   const series = { "gateway:a/1": { out_msgs: [null, 1, 2] }, "hub:b": { out_msgs: [null, null, 10] } };
-  const hub = { kind: "hub", cluster: "b" };
-  const links = [
-    { kind: "gateway", name: "a/1" },
-    hub,
-    hub,
-    { kind: "spoke", cluster: "c" },
-  ] as LinkSummary[];
+  const links = ["gateway:a/1", "hub:b", "hub:b", "spoke:c"].map((key) => ({ series: key }) as LinkSummary);
   expect(ratesOf({ at: [1, 2, 3], series } as unknown as Historyz, links, "out_msgs")).toEqual([null, 1, 12]);
 });
 
@@ -117,32 +110,73 @@ const remote = (more: object): object => ({
 });
 
 describe("a gateway", () => {
-  const stateOf = (outbound: object | undefined, inbounds: object[] = []): Partial<LinkSummary> => {
-    const [link] = linksOf(
-      gateways(outbound === undefined ? {} : { X: outbound }, { X: inbounds }),
-      NO_LEAFS,
-    );
-    return { state: link!.state, why: link!.why };
+  /** `link` is the state that /statusz gives the region X. */
+  const stateOf = (link: RegionStatus["link"], outbound?: object, inbounds: object[] = [], name = "X") => {
+    const gatewayz = gateways(outbound === undefined ? {} : { [name]: outbound }, { [name]: inbounds });
+    const [{ state, why }] = linksOf(gatewayz, NO_LEAFS, [{ name: "X", link }]) as [LinkSummary];
+    return { state, why };
   };
   const up = remote({ state: "connected", connection: CONNECTION });
   const down = { connection: { ...CONNECTION, cid: 0 } };
 
-  test("is connected when both directions are there, and one way when one is missing", () => {
-    expect(stateOf(up, [{ connection: CONNECTION }])).toEqual({ state: "up", why: "" });
-    expect(stateOf(up)).toMatchObject({ state: "oneway" });
-    expect(stateOf(undefined, [{ connection: CONNECTION }])).toMatchObject({ state: "oneway" });
-    const half = stateOf(remote({ ...down, last_error: "refused" }), [{ connection: CONNECTION }]);
+  const inbound = [{ connection: CONNECTION }];
+
+  test("is connected if /statusz says so, even if the region dials only another box", () => {
+    expect(stateOf("up", up, inbound)).toEqual({ state: "up", why: "" });
+    expect(stateOf("up", up)).toEqual({ state: "up", why: "" });
+  });
+
+  test("is one way if /statusz says so, with the direction that is missing", () => {
+    expect(stateOf("one way", up)).toEqual({
+      state: "oneway",
+      why: "no inbound connection from this region",
+    });
+    expect(stateOf("one way", undefined, inbound)).toEqual({
+      state: "oneway",
+      why: expect.stringMatching(/^inbound only/),
+    });
+    const half = stateOf("one way", remote({ ...down, last_error: "refused" }), inbound);
     expect(half).toEqual({ state: "oneway", why: "no outbound connection: refused" });
   });
 
+  test("is down if /statusz says so, even if its stalled connections are still open", () => {
+    expect(stateOf("down", up, inbound).state).toBe("down");
+  });
+
   test("is down with its reasons once it was there or was tried in vain, and connecting before", () => {
-    expect(stateOf(remote(down))).toEqual({ state: "connecting", why: "no response yet" });
+    expect(stateOf("down", remote(down))).toEqual({ state: "connecting", why: "no response yet" });
     const closed = { last_close: { reason: "Stale Connection", at: "2026-01-02T03:04:05Z" } };
     const reason = "Dial Failed";
-    expect(stateOf(remote({ ...down, reason: "Not Connected Yet" })).state).toBe("connecting");
-    const failed = { ...down, ...closed, reason, last_error: "connection refused" };
-    expect(stateOf(remote(failed))).toEqual({ state: "down", why: "Dial Failed; connection refused" });
+    expect(stateOf("down", remote({ ...down, reason: "Not Connected Yet" })).state).toBe("connecting");
+    const failed = remote({ ...down, ...closed, reason, last_error: "connection refused" });
+    expect(stateOf("down", failed)).toEqual({ state: "down", why: "Dial Failed; connection refused" });
   });
+
+  test("to a stopped standby is down, although its region is connected", () => {
+    expect(stateOf("up", remote({ ...down, last_error: "refused" }), [], "X/2").state).toBe("down");
+  });
+
+  test("is listed if only /statusz knows its region", () => {
+    const regions = [
+      { name: "home", link: "own" },
+      { name: "X", link: "one way" },
+    ] as const;
+    expect(linksOf(gateways({}), NO_LEAFS, regions)).toMatchObject([{ name: "X", state: "oneway" }]);
+  });
+});
+
+test("a leaf node or route without a server_name is called by its host, and keeps its history", () => {
+  const id = "NBWKZ5MNCOHH3V2FXGZ7QJ4TLY6RDUAEPS2I3KW5BM7NCOHH3V2FXGZ7";
+  const leafs = [{ ...QUIET, id: 1, name: id, ip: "10.0.0.7" }] as unknown as Leaf[];
+  const routes = [{ remote_name: id, ip: "10.0.0.8", subscriptions: 0 }];
+  const links = [
+    ...linksOf(gateways({}), { ...NO_LEAFS, leafs }, []),
+    ...routeLinks({ routes } as unknown as Routez),
+  ];
+  expect(links).toMatchObject([
+    { name: "10.0.0.7", cluster: "10.0.0.7", series: `spoke:${id}` },
+    { name: "10.0.0.8", series: `route:${id}` },
+  ]);
 });
 
 test("the busiest link and account are those with the most messages, but not the system account", () => {
@@ -163,7 +197,7 @@ test("a leaf remote that is disabled is off, and one whose link was not listed i
       remotes: [{ remote: 0, name: "hub", is_spoke: true, account: "A", loops: 0, ...remote({ state }) }],
     }) as unknown as Leafz;
   const states = ["disabled", "connected", "waiting"].map(
-    (state) => linksOf(gateways({}), leafz(state))[0]!.state,
+    (state) => linksOf(gateways({}), leafz(state), [])[0]!.state,
   );
   expect(states).toEqual(["off", "up", "connecting"]);
 });
@@ -183,9 +217,7 @@ describe("a card of the map", () => {
     ...{ remote: index, name: "hub:7422", is_spoke: true, account: `A${index}`, ...more },
   });
   const cards = (leafs: Leaf[], remotes: object[] = [], regions: RegionStatus[] = []) =>
-    cardsOnMap(
-      cardsOf(linksOf(gateways({}), { ...NO_LEAFS, leafs, remotes } as Leafz), { regions, problems: [] }),
-    );
+    cardsOf(linksOf(gateways({}), { ...NO_LEAFS, leafs, remotes } as Leafz, []), { regions, problems: [] });
 
   test("stands for all servers of a cluster that are leaf nodes", () => {
     const [edge, other, ...more] = cards([leaf(1), leaf(2), leaf(3, { remote_cluster: "other" })]);
@@ -213,17 +245,11 @@ describe("a card of the map", () => {
     expect(cards([], remotes, own(0))).toMatchObject([{ state: "down", why: "Read Error" }]);
   });
 
-  test("stands for all other servers of this cluster", () => {
-    const route = (name: string) => ({ remote_name: name, rtt: "1ms", subscriptions: 0 });
-    const routes = { routes: [route("b"), route("c")] } as unknown as Routez;
-    expect(cardsOf(routeLinks(routes), NO_STATUS)).toMatchObject([
-      { name: "this cluster", links: { length: 2 } },
-    ]);
-  });
-
-  test("is made for the five busiest clusters of leaf nodes", () => {
-    const leafs = Array.from({ length: 9 }, (_, i) => leaf(i, { remote_cluster: `c${i}` }));
-    expect(cards(leafs).map(({ name }) => name)).toEqual(["edge-0", "edge-1", "edge-2", "edge-3", "edge-4"]);
+  test("comes first if it is broken", () => {
+    const remotes = ["connected", "disabled", "waiting"].map((state, i) =>
+      hub(i, { name: state, state, reason: "Read Error" }),
+    );
+    expect(worstFirst(cards([], remotes)).map(({ state }) => state)).toEqual(["down", "up", "off"]);
   });
 });
 
@@ -239,10 +265,10 @@ test("the table of links has what was sent today and this month, and the largest
   };
   const now = "2026-12-20T10:00:00Z";
   const leafs = [{ ...QUIET, id: 1, name: "edge" }] as unknown as Leaf[];
-  const links = linksOf({ ...gateways(outbound), now }, { ...NO_LEAFS, leafs });
+  const links = linksOf({ ...gateways(outbound), now }, { ...NO_LEAFS, leafs }, []);
   const history = { at: [], series: {} } as unknown as Historyz;
   const rows = (order: "name" | "dayBytes" | "monthBytes") =>
-    rowsOf(cardsOf(links, NO_STATUS), history, order).map(({ name, dayBytes }) => [name, dayBytes]);
+    rowsOf(cardsOf(links, NO_STATUS), [], history, order).map(({ name, dayBytes }) => [name, dayBytes]);
   const [a, b, edge] = [
     ["A", 1],
     ["B", 2],
@@ -253,28 +279,6 @@ test("the table of links has what was sent today and this month, and the largest
     [b, a, edge],
     [a, b, edge],
   ]);
-});
-
-test("cards of the map do not overlap with up to five in a row; more are shown as a list", () => {
-  const card = (kind: LinkSummary["kind"], i: number): Card =>
-    ({ kind, key: `${kind}${i}`, links: [] }) as unknown as Card;
-  const many = (kind: LinkSummary["kind"], length: number) => Array.from({ length }, (_, i) => card(kind, i));
-  // The size of a card and of Isthmus in the middle: in percent of the smallest map's width, which is
-  // 930 pixels, and in pixels.
-  const [width, height] = [20, 150];
-  for (let above = 0; above <= 5; above++) {
-    for (let below = 0; below <= 5; below++) {
-      const { cards, centre } = placesOf([...many("gateway", above), ...many("spoke", below)])!;
-      const places = [...cards, { x: 50, y: centre }];
-      for (const [i, a] of places.entries()) {
-        for (const b of places.slice(i + 1)) {
-          const apart = Math.abs(a.x - b.x) >= width || Math.abs(a.y - b.y) >= height;
-          expect(`${above}/${below} ${apart}`).toBe(`${above}/${below} true`);
-        }
-      }
-    }
-  }
-  expect(placesOf(many("gateway", 6))).toBeNull();
 });
 
 test("routes are links, and so are servers of the cluster that are down", () => {

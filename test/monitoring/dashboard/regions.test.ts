@@ -7,7 +7,6 @@ import type { LinkHealth, LinkKind, LinkSummary } from "../../../src/monitoring/
 import type { ExplainedRegion, Explainz } from "../../../src/monitoring/api/shapes/explainz.ts";
 import type { OwnRegion } from "../../../src/monitoring/api/shapes/gatewayz.ts";
 import { cardsOf } from "../../../src/monitoring/dashboard/cards.ts";
-import { placesOf } from "../../../src/monitoring/dashboard/map-places.ts";
 
 const EAST = { name: "east", active: "east/1" } as OwnRegion;
 
@@ -16,18 +15,26 @@ function link(name: string, state: LinkHealth, kind: LinkKind = "gateway"): Link
   return { key: name, kind, name, cluster: regionOf(name), state, out: counts, in: counts } as LinkSummary;
 }
 
-test("a region is one card with its best state and all its servers; our cluster is beside the centre", () => {
+test("a region is one card with its best state and all its servers", () => {
   const links = [
     link("east/2", "up"),
     link("west/1", "down"),
     link("west/2", "up"),
     link("east", "up", "hub"),
   ];
-  const { cards, centre } = placesOf(cardsOf(links, { regions: [], problems: [] }, EAST), 2)!;
-  expect(cards).toMatchObject([
-    { card: { name: "west", state: "up", links: [{ name: "west/2" }, { name: "west/1" }] } },
-    { card: { kind: "hub" }, y: centre },
+  expect(cardsOf(links, { regions: [], problems: [] }, EAST)).toMatchObject([
+    { name: "west", state: "up", links: [{ name: "west/2" }, { name: "west/1" }] },
+    { kind: "hub" },
   ]);
+});
+
+test.each([
+  ["up", "up"],
+  ["missing", "degraded"],
+  ["refused", "degraded"],
+] as const)("a connected region with a server that is %s is shown as %s", (state, shown) => {
+  const regions = [{ name: "west", link: "up", servers: [{ name: "w1", host: "w1", state }] }] as const;
+  expect(cardsOf([link("west", "up")], { regions, problems: [] })[0]!.state).toBe(shown);
 });
 
 test("an explanation has one sentence for a region", () => {

@@ -2,7 +2,6 @@
 
 import { expect, test } from "bun:test";
 import { superClusterLines } from "../../../src/cli/status-tables.ts";
-import { recentLossesText } from "../../../src/monitoring/api/losses.ts";
 import { findingsOfSuperCluster } from "../../../src/monitoring/super-cluster/findings.ts";
 import { readLedgers } from "../../../src/monitoring/super-cluster/ledgers.ts";
 import { readStatus, type Status } from "../../../src/monitoring/super-cluster/responses.ts";
@@ -79,11 +78,4 @@ test.each([
 test("the remedy for a missing server does not assume that its nats-server has stopped", () => {
   const { problems } = findingsOfSuperCluster(new Map([["east", [east({}), DOWN]]]), 0);
   expect(problems[0]!.remedy).toMatch(/tunnel or its nats-server is down.*isthmus status on that host/);
-});
-
-test("a sidecar or box says that no loss was recorded only if every region has reported", () => {
-  const west = { name: "west", link: "up" } as const;
-  const report = { active: "west/1", standbys: 0, accounts: 1, accounts_up: 1 };
-  expect(recentLossesText({ regions: [west] })).toBe("losses unknown in 1 region");
-  expect(recentLossesText({ regions: [{ ...west, report }] })).toBe("no loss recorded in the last hour");
 });

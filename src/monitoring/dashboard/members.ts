@@ -1,0 +1,89 @@
+// Chooses the servers that the map's cards name. Their states come from /statusz. A card stays the same size
+// with thousands of servers, because it names only the first few, and broken ones come first.
+
+import { duration, exact, timeOf } from "../api/format.ts";
+import { isAccepted, type LinkHealth, type LinkSummary } from "../api/links.ts";
+import type { Edges, KnownServer } from "../api/shapes/statusz.ts";
+
+export interface Member {
+  readonly name: string;
+  readonly state: LinkHealth;
+  /** A role, or what is wrong. */
+  readonly note: string;
+  /** The key of the link whose page the name opens. */
+  readonly link?: string;
+}
+
+/** The maximum numbers of names on a card: a region's servers, absent edges and connected edges. */
+const SERVERS_MAX = 6;
+const ABSENT_MAX = 5;
+const CONNECTED_MAX = 12;
+
+/** Sorts "edge-2" before "edge-10". */
+const NAME_ORDER = new Intl.Collator("en", { numeric: true });
+const byName = (a: { name: string }, b: { name: string }): number => NAME_ORDER.compare(a.name, b.name);
+
+function absentMember({ name, state, since }: KnownServer, now: number): Member {
+  const start = timeOf(since);
+  // One unit is enough here, and leaves the room to the name.
+  const age = start === null ? "" : duration(Math.max(1_000, now - start)).split(/(?<=\D) (?=\d)/)[0];
+  return { name, state: "down", note: age === "" ? state : `${state} for ${age}` };
+}
+
+export interface Members {
+  readonly named: readonly Member[];
+  /** Such as "and 24 more, 3 of them missing"; "" if all are named. */
+  readonly rest: string;
+}
+
+/** `noteOf` gives the role of a server that is up. `now` is in milliseconds since 1970. */
+export function membersOf(
+  servers: readonly KnownServer[],
+  now: number,
+  noteOf: (name: string) => string,
+): Members {
+  const isUp = ({ state }: KnownServer): number => Number(state === "up");
+  const sorted = servers.toSorted((a, b) => isUp(a) - isUp(b) || byName(a, b));
+  const named = sorted
+    .slice(0, SERVERS_MAX)
+    .map(
+      (server): Member =>
+        isUp(server)
+          ? { name: server.name, state: "up", note: noteOf(server.name) }
+          : absentMember(server, now),
+    );
+  const hidden = sorted.slice(SERVERS_MAX);
+  const absent = hidden.filter((server) => !isUp(server)).length;
+  const rest = `and ${hidden.length} more${absent === 0 ? "" : `, ${absent} of them missing`}`;
+  return { named, rest: hidden.length === 0 ? "" : rest };
+}
+
+export interface EdgeMembers {
+  readonly absent: Members;
+  readonly connected: Members;
+}
+
+/** `links` has this server's busiest leaf nodes first. `edges` counts those of the whole cluster. */
+export function edgeMembersOf(edges: Edges, links: readonly LinkSummary[], now: number): EdgeMembers {
+  const absent = edges.absent_servers.slice(0, ABSENT_MAX).map((server) => absentMember(server, now));
+  // An edge server has one connection for each of its accounts.
+  const servers = Map.groupBy(links.filter(isAccepted), ({ series, name }) => `${series} ${name}`);
+  const connected = [...servers.values()]
+    .slice(0, CONNECTED_MAX)
+    .map(([link]): Member => ({ name: link!.name, state: "up", note: "", link: link!.key }))
+    .sort(byName);
+  const [moreAbsent, more] = [edges.absent - absent.length, edges.connected - connected.length];
+  const rest =
+    connected.length === 0
+      ? `${exact(more)} connected to other servers of this cluster`
+      : `and ${exact(more)} more connected`;
+  return {
+    absent: { named: absent, rest: moreAbsent > 0 ? `and ${exact(moreAbsent)} more missing or refused` : "" },
+    connected: { named: connected, rest: more > 0 ? rest : "" },
+  };
+}
+
+/** The state of a group in which `up` of `all` members work. */
+export function shareState(up: number, all: number): "up" | "degraded" | "down" {
+  return up >= all ? "up" : up === 0 ? "down" : "degraded";
+}

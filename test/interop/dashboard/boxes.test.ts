@@ -1,0 +1,86 @@
+// The dashboards of a cluster of two gateway boxes, with a region of one nats-server and two edge servers.
+// The tests follow each other.
+
+import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import type { Browser, Page } from "playwright-core";
+import type { Member } from "../../lab/member.ts";
+import { gatewayz } from "../../lab/monitoring/gatewayz.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import {
+  describeInBrowser,
+  launchBrowser,
+  openPage,
+  overlaps,
+  tooWide,
+  untilShown,
+  wireStyles,
+} from "../../lab/tools/browser.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
+
+setDefaultTimeout(120_000);
+guardProcesses();
+
+describeInBrowser("the dashboard", () => {
+  describeWith("of two boxes", ["isthmus", "2.15"], () => {
+    let world: World;
+    let browser: Browser;
+
+    const open = async (box: Member) => (await openPage(browser, `${box.monitorUrl}/ui/`)).page;
+    const namesIn = (page: Page, name: string) =>
+      page.getByRole("list", { name }).locator(".name").allTextContents();
+
+    beforeAll(async () => {
+      world = await World.up({
+        clusters: [
+          { name: "east", kind: "isthmus", servers: 2, gateways: ["west"] },
+          { name: "west", kind: "2.15", numbered: true, gateways: ["east"] },
+          { name: "shop", kind: "2.15" },
+        ],
+        links: [{ from: "shop", to: "east", only: () => 0 }],
+      });
+      const { listen } = world.member("east").config["leafnodes"] as { listen: string };
+      const remotes = [{ url: `nats-leaf://${listen}` }];
+      await world.run("nameless", "2.15", { server_name: "", leafnodes: { remotes } });
+      browser = await launchBrowser();
+    });
+    afterAll(async () => {
+      await browser?.close();
+      await world?.close();
+    });
+
+    test("is calm on the box that the region has not dialed, and names the servers", async () => {
+      const boxes = world.members("east");
+      const inbounds = await Promise.all(boxes.map(async (box) => (await gatewayz(box)).inbound_gateways));
+      const page = await open(boxes[inbounds.findIndex((each) => each?.["west"] === undefined)]!);
+      await untilShown(page, ".tile", "Edges connected2 of 2");
+      await untilShown(page, ".health.is-up", "No known problems");
+      expect(await page.locator(".card .badge").allTextContents()).toEqual(["Connected", "Connected"]);
+      expect(await wireStyles(page)).toEqual(["solid", "solid"]);
+      expect(await page.locator(".is-down, .is-oneway, .is-degraded").count()).toBe(0);
+      expect(await namesIn(page, "Servers of this region")).toEqual(["east1", "east2"]);
+      expect(await namesIn(page, "Servers of west")).toEqual(["west1"]);
+      await page.context().close();
+    });
+
+    test("calls an edge without a server_name by its host", async () => {
+      const page = await open(world.member("east"));
+      await untilShown(page, ".member", "127.0.0.1");
+      expect(await namesIn(page, "Connected edge servers")).toEqual(["127.0.0.1", "shop"]);
+      expect(await page.locator("#app").textContent()).not.toMatch(/N[A-Z2-7]{55}/);
+      await page.context().close();
+    });
+
+    test("names a missing edge and a missing box", async () => {
+      const page = await open(world.member("east"));
+      await Promise.all([world.member("shop").kill(), world.member("east", 1).kill()]);
+      await untilShown(page, ".centre .member.is-down", /^east2missing for/);
+      await untilShown(page, '[aria-label="Missing edge servers"] .is-down', /^shopmissing for/);
+      await untilShown(page, ".tile.is-degraded", "Edges connected1 of 2");
+      for (const width of [1_440, 390]) {
+        await page.setViewportSize({ width, height: 844 });
+        expect([width, await overlaps(page), await tooWide(page)]).toEqual([width, [], []]);
+      }
+    });
+  });
+});

@@ -1,0 +1,67 @@
+// Which servers the map's cards name, and in which order.
+
+import { expect, test } from "bun:test";
+import type { LinkSummary } from "../../../src/monitoring/api/links.ts";
+import type { KnownServer } from "../../../src/monitoring/api/shapes/statusz.ts";
+import { edgeMembersOf, membersOf, shareState } from "../../../src/monitoring/dashboard/members.ts";
+
+const NOW = Date.UTC(2026, 0, 2, 3, 4, 0);
+
+function servers(length: number, prefix: string, state: KnownServer["state"]): KnownServer[] {
+  const since = state === "up" ? {} : { since: "2026-01-02T03:00:30Z" };
+  return Array.from({ length }, (_, i) => ({
+    name: `${prefix}-${i + 1}`,
+    host: "10.0.0.1",
+    state,
+    ...since,
+  }));
+}
+
+function leafs(...names: string[]): LinkSummary[] {
+  return names.map((name, id) => ({ key: `leaf:${id}`, series: `spoke:${name}`, name }) as LinkSummary);
+}
+
+test("a region's card names its broken servers first, and says in words what is wrong", () => {
+  const all = [...servers(30, "a", "up"), ...servers(1, "y", "refused"), ...servers(1, "z", "missing")];
+  const { named, rest } = membersOf(all, NOW, (name) => (name === "a-2" ? "this server" : ""));
+  expect(named.map(({ name, state, note }) => `${name} ${state} ${note}`.trim())).toEqual([
+    "y-1 down refused for 3 min",
+    "z-1 down missing for 3 min",
+    "a-1 up",
+    "a-2 up this server",
+    "a-3 up",
+    "a-4 up",
+  ]);
+  expect(rest).toBe("and 26 more");
+});
+
+test("broken servers that do not fit on the card are counted", () => {
+  const all = [...servers(2, "a", "up"), ...servers(9, "z", "missing")];
+  expect(membersOf(all, NOW, () => "").rest).toBe("and 5 more, 3 of them missing");
+});
+
+test("of thousands of edges, the card names a few and counts the others", () => {
+  const edges = { connected: 2_000, absent: 1_500, absent_servers: servers(100, "gone", "missing") };
+  const links = leafs(...servers(50, "shop", "up").map(({ name }) => name));
+  const { absent, connected } = edgeMembersOf(edges, links, NOW);
+  expect([absent.named.length, absent.rest]).toEqual([5, "and 1,495 more missing or refused"]);
+  expect([connected.named.length, connected.rest]).toEqual([12, "and 1,988 more connected"]);
+});
+
+test("an edge with several accounts is named once, and a hub that we dial is no edge", () => {
+  const hub = { key: "remote:0", series: "hub:core", name: "core" } as LinkSummary;
+  const edges = { connected: 2, absent: 0, absent_servers: [] };
+  expect(edgeMembersOf(edges, [hub, ...leafs("shop-10", "shop-9", "shop-10")], NOW)).toMatchObject({
+    absent: { named: [], rest: "" },
+    connected: { named: [{ name: "shop-9" }, { name: "shop-10" }], rest: "" },
+  });
+});
+
+test("a box without edges of its own says where they are", () => {
+  const { connected } = edgeMembersOf({ connected: 3, absent: 0, absent_servers: [] }, [], NOW);
+  expect(connected.rest).toBe("3 connected to other servers of this cluster");
+});
+
+test("a group is degraded if some of its members are missing, and down if all are", () => {
+  expect([shareState(3, 3), shareState(2, 3), shareState(0, 3)]).toEqual(["up", "degraded", "down"]);
+});
