@@ -2,13 +2,14 @@
 // connection and the inbound connections; a leaf node link is a single connection. Whether a region is
 // connected comes from /statusz, because the region may be connected to another server of our cluster.
 
-import { namesServer, regionOf } from "../../lib/region-name.ts";
+import { gatewayOf, namesServer, regionOf } from "../../lib/region-name.ts";
 import { many, millisOf, sentText, timeOf } from "./format.ts";
 import type { GatewayEntry, Gatewayz, OutboundGateway, Sent, TunneledConnection } from "./shapes/gatewayz.ts";
 import type { Leaf, LeafRemoteInfo, Leafz } from "./shapes/leafz.ts";
 import type { RemoteFields, TrafficClassFields } from "./shapes/parts.ts";
 import type { Routez } from "./shapes/routez.ts";
-import type { RegionStatus } from "./shapes/statusz.ts";
+import type { RegionStatus, Statusz } from "./shapes/statusz.ts";
+import { findingsOf } from "./status.ts";
 
 /** "oneway" is a gateway that is connected in only one direction. "down" means that the connection has closed
  *  or that dialing fails, and "off" that the remote is disabled. */
@@ -113,6 +114,12 @@ export function linksOf(gatewayz: Gatewayz, leafz: Leafz, regions: readonly Regi
 /** Whether the peer is a leaf node that connected to this server. */
 export function isAccepted({ key }: Pick<LinkSummary, "key">): boolean {
   return key.startsWith("leaf:");
+}
+
+/** Whether /statusz counts the peer as an edge server. It leaves out sidecars, which log in and out as their
+ *  roles change. */
+export function isEdge(link: LinkSummary): boolean {
+  return isAccepted(link) && gatewayOf(link.cluster) === link.cluster;
 }
 
 /** Returns the connected link with the most messages; null if none is connected. */
@@ -282,7 +289,7 @@ export function remoteLink(remote: LeafRemoteInfo, leaf: Leaf | undefined): Link
 /** A server without a `server_name` goes by its id, which means nothing to a reader and changes with every
  *  start. */
 export function nameOr(name: string, host: string): string {
-  return /^N[A-Z2-7]{55}$/.test(name) ? host : name;
+  return name === "" || /^N[A-Z2-7]{55}$/.test(name) ? host : name;
 }
 
 function leafLink(leaf: Leaf): LinkSummary {
@@ -345,29 +352,33 @@ const ROUTE = {
   reconnects: 0,
 } as const;
 
-/** Returns a link for each other server of the cluster, including the servers that are down. */
-export function routeLinks({ routes, remotes = [] }: Routez): LinkSummary[] {
+/** Returns a link for each other server of the cluster, including those that /statusz lists as missing. */
+export function routeLinks(
+  { routes }: Routez,
+  status: Pick<Statusz, "regions" | "problems" | "notices">,
+): LinkSummary[] {
   const up = [...Map.groupBy(routes, ({ remote_name }) => remote_name).values()].map(routeLink);
-  const down = remotes
-    .filter(({ state }) => state === "waiting" || state === "dialing")
-    .map((remote): LinkSummary => {
-      const why = [remote.reason, remote.last_error].filter((text) => text !== undefined).join("; ");
-      return {
-        ...ROUTE,
-        key: `route:${remote.url}`,
-        series: `route:${remote.url}`,
-        name: remote.url,
-        state: why === "" ? "connecting" : "down",
-        why: why || "no response yet",
-        since: timeOf(remote.down_since),
-        nextAttempt: timeOf(remote.next_attempt),
-        rttMillis: null,
-        out: NO_COUNTS,
-        in: NO_COUNTS,
-        pendingBytes: 0,
-        facts: [["Learned", remote.configured ? "from the configuration" : "from another server"]],
-      };
-    });
+  // The other sidecar of a pair is listed too, but is reached over a gateway.
+  const missing = (status.regions[0]?.servers ?? []).filter(
+    ({ name, state }) => state !== "up" && !namesServer(name),
+  );
+  const down = missing.map(
+    ({ name, host, since }): LinkSummary => ({
+      ...ROUTE,
+      key: `route:${name}`,
+      series: `route:${name}`,
+      name,
+      state: "down",
+      why: findingsOf(status).find(({ about, reported }) => about === name && !reported)?.reason ?? "",
+      since: timeOf(since),
+      nextAttempt: null,
+      rttMillis: null,
+      out: NO_COUNTS,
+      in: NO_COUNTS,
+      pendingBytes: 0,
+      facts: [["Host", host]],
+    }),
+  );
   return [...up, ...down];
 }
 

@@ -59,6 +59,7 @@ const REMOTE_COLUMNS: readonly Column<LinkSummary>[] = [
 
 const ABSENT_COLUMNS: readonly Column<KnownServer>[] = [
   { title: "Name", cell: ({ name }) => <Name text={name} /> },
+  { title: "Account", cell: ({ account = "" }) => <Name text={account} /> },
   { title: "Host", cell: ({ host }) => <bdi>{host}</bdi> },
   { title: "State", cell: ({ state }) => <Badge icon="down" text={state} /> },
   { title: "Since", cell: ({ since }) => clock(timeOf(since), Date.now()) },
@@ -80,7 +81,7 @@ function AbsentEdges(): JSX.Element | null {
         label="Missing edge servers"
         columns={ABSENT_COLUMNS}
         rows={servers.slice(page.offset, page.offset + page.limit)}
-        keyOf={({ name, host, state }) => `${name} ${host} ${state}`}
+        keyOf={({ name, account, host }) => `${name} ${account} ${host}`}
         empty=""
       />
     </section>

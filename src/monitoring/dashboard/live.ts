@@ -130,7 +130,7 @@ export class Live {
       const all = [...dialled.leafs, ...leafz.leafs, ...(one?.leafs ?? [])];
       const unique = [...new Map(all.map((link) => [link.id, link])).values()];
       const shown = { ...leafz, leafs: unique };
-      const links = [...linksOf(gatewayz, shown, status.regions), ...routeLinks(routez)];
+      const links = [...linksOf(gatewayz, shown, status.regions), ...routeLinks(routez, status)];
       const now = timeOf(varz.now) ?? Date.now();
       this.snapshot = { varz, status, history, links, region: gatewayz.region, leafz: shown, now };
       this.#snapshotError = "";

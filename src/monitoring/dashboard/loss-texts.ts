@@ -29,7 +29,7 @@ export function noLossFigure(regions: readonly RegionStatus[]): LossFigure {
   return { state: "up", text: "0 here", more: `unknown in ${many(silent, "region")}` };
 }
 
-export interface Incident {
+interface Incident {
   /** Such as "5 min ago between east and west". */
   readonly head: string;
   /** Such as "the link was down · 55 s without a link · account APP". */

@@ -3,7 +3,7 @@
 
 import type { ComponentChildren, JSX } from "preact";
 import { bytesPerSecond, count, duration, exact, many, perSecond } from "../api/format.ts";
-import { isAccepted, LINK_KINDS, type LinkSummary } from "../api/links.ts";
+import { isEdge, LINK_KINDS, type LinkSummary } from "../api/links.ts";
 import type { Historyz } from "../api/shapes/history.ts";
 import type { Edges } from "../api/shapes/statusz.ts";
 import { type Card, cardsOf, worstFirst } from "./cards.ts";
@@ -29,7 +29,7 @@ export function MapPage(): JSX.Element {
   const { links, region, status } = snapshot;
   const cards = cardsOf(links, status, region);
   const regions = cards.filter(({ kind }) => kind === "gateway");
-  const dialed = cards.filter((card) => card.kind !== "gateway" && !card.links.every(isAccepted));
+  const others = cards.filter((card) => card.kind !== "gateway" && !card.links.every(isEdge));
   const edges = edgesOf(snapshot);
   return (
     <>
@@ -44,10 +44,10 @@ export function MapPage(): JSX.Element {
                 <Cards cards={regions} snapshot={snapshot} />
               </ul>
             )}
-            {(dialed.length > 0 || edges !== null) && (
+            {(others.length > 0 || edges !== null) && (
               <ul class="side">
                 {edges !== null && <EdgesCard edges={edges} snapshot={snapshot} />}
-                <Cards cards={dialed} snapshot={snapshot} />
+                <Cards cards={others} snapshot={snapshot} />
               </ul>
             )}
           </div>
@@ -197,7 +197,7 @@ function EdgesCard({ edges, snapshot }: { edges: Edges; snapshot: LiveSnapshot }
   const { absent, connected } = edgeMembersOf(edges, links, now);
   const all = edges.connected + edges.absent;
   const state = shareState(edges.connected, all);
-  const accepted = links.filter(isAccepted);
+  const local = links.filter(isEdge);
   return (
     <Wired state={state} href={hrefOf("leafs")}>
       <section class="card-body" aria-label="Edge servers">
@@ -214,13 +214,11 @@ function EdgesCard({ edges, snapshot }: { edges: Edges; snapshot: LiveSnapshot }
         <MemberList
           label="Connected edge servers"
           members={connected}
-          restHref={accepted.length > 0 ? hrefOf("leafs") : undefined}
+          restHref={local.length > 0 ? hrefOf("leafs") : undefined}
           isDense={connected.named.length > 3}
         />
         {/* Only the busiest leaf nodes have a history, so the sum is right only if all are among them. */}
-        {accepted.length > 0 && accepted.length >= leafz.leafnodes && (
-          <Flows links={accepted} history={history} />
-        )}
+        {local.length > 0 && local.length >= leafz.leafnodes && <Flows links={local} history={history} />}
       </section>
     </Wired>
   );

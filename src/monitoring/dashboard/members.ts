@@ -2,10 +2,10 @@
 // with thousands of servers, because it names only the first few, and broken ones come first.
 
 import { duration, exact, timeOf } from "../api/format.ts";
-import { isAccepted, type LinkHealth, type LinkSummary } from "../api/links.ts";
+import { isEdge, type LinkHealth, type LinkSummary } from "../api/links.ts";
 import type { Edges, KnownServer } from "../api/shapes/statusz.ts";
 
-export interface Member {
+interface Member {
   readonly name: string;
   readonly state: LinkHealth;
   /** A role, or what is wrong. */
@@ -30,7 +30,7 @@ function absentMember({ name, state, since }: KnownServer, now: number): Member 
   return { name, state: "down", note: age === "" ? state : `${state} for ${age}` };
 }
 
-export interface Members {
+export interface NamedServers {
   readonly named: readonly Member[];
   /** Such as "and 24 more, 3 of them missing"; "" if all are named. */
   readonly rest: string;
@@ -41,7 +41,7 @@ export function membersOf(
   servers: readonly KnownServer[],
   now: number,
   noteOf: (name: string) => string,
-): Members {
+): NamedServers {
   const isUp = ({ state }: KnownServer): number => Number(state === "up");
   const sorted = servers.toSorted((a, b) => isUp(a) - isUp(b) || byName(a, b));
   const named = sorted
@@ -58,19 +58,25 @@ export function membersOf(
   return { named, rest: hidden.length === 0 ? "" : rest };
 }
 
-export interface EdgeMembers {
-  readonly absent: Members;
-  readonly connected: Members;
+/** An edge server counts once in each of its accounts, so the account is added where it tells two apart. */
+function distinct<Edge extends { name: string; account?: string }>(all: readonly Edge[]): Edge[] {
+  return all.map((edge) =>
+    all.some(({ name, account }) => name === edge.name && account !== edge.account)
+      ? { ...edge, name: `${edge.name} (${edge.account})` }
+      : edge,
+  );
+}
+
+interface EdgeMembers {
+  readonly absent: NamedServers;
+  readonly connected: NamedServers;
 }
 
 /** `links` has this server's busiest leaf nodes first. `edges` counts those of the whole cluster. */
 export function edgeMembersOf(edges: Edges, links: readonly LinkSummary[], now: number): EdgeMembers {
-  const absent = edges.absent_servers.slice(0, ABSENT_MAX).map((server) => absentMember(server, now));
-  // An edge server has one connection for each of its accounts.
-  const servers = Map.groupBy(links.filter(isAccepted), ({ series, name }) => `${series} ${name}`);
-  const connected = [...servers.values()]
-    .slice(0, CONNECTED_MAX)
-    .map(([link]): Member => ({ name: link!.name, state: "up", note: "", link: link!.key }))
+  const absent = distinct(edges.absent_servers.slice(0, ABSENT_MAX)).map((edge) => absentMember(edge, now));
+  const connected = distinct(links.filter(isEdge).slice(0, CONNECTED_MAX))
+    .map(({ name, key }): Member => ({ name, state: "up", note: "", link: key }))
     .sort(byName);
   const [moreAbsent, more] = [edges.absent - absent.length, edges.connected - connected.length];
   const rest =

@@ -1,6 +1,7 @@
 // Shows servers by name: our own region's in the centre of the map, and other regions' on their cards.
 
 import type { JSX } from "preact";
+import { namesServer } from "../../lib/region-name.ts";
 import { duration, timeOf } from "../api/format.ts";
 import type { LinkHealth } from "../api/links.ts";
 import { roleText } from "../api/regions.ts";
@@ -8,7 +9,7 @@ import type { OwnRegion } from "../api/shapes/gatewayz.ts";
 import type { Card } from "./cards.ts";
 import { hrefOf } from "./hooks.ts";
 import type { LiveSnapshot } from "./live.ts";
-import { type Members, membersOf } from "./members.ts";
+import { membersOf, type NamedServers } from "./members.ts";
 import { Name, StateIcon } from "./state.tsx";
 
 const OWN_LABEL = "Servers of this region";
@@ -68,15 +69,15 @@ function iconOf({ role, link }: OwnRegion["servers"][number]): LinkHealth {
 export function RegionServers({ card, now }: { card: Card; now: number }): JSX.Element {
   const { name, servers = [], report } = card;
   const roleOf = (server: string): string => {
-    if (report === undefined || report.standbys === 0) return "";
-    return server === report.active ? "active" : "standby";
+    if (report === undefined || !namesServer(server)) return "";
+    return server === report.active ? "active" : report.standbys > 0 ? "standby" : "";
   };
   return <MemberList label={`Servers of ${name}`} members={membersOf(servers, now, roleOf)} />;
 }
 
 interface MemberListProps {
   readonly label: string;
-  readonly members: Members;
+  readonly members: NamedServers;
   /** The page that lists the servers that are not named. */
   readonly restHref?: string | undefined;
   /** Two columns. */

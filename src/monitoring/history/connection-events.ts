@@ -6,6 +6,7 @@ import { KIND_WORDS, Kind } from "../../connection/session/kind.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { AnyCore } from "../../server/any-core.ts";
+import { nameOr } from "../api/links.ts";
 import { listText, type TimelineEvent } from "./timeline.ts";
 
 /** Close reasons that result from a failover or reload, which has its own event. */
@@ -20,7 +21,7 @@ export function* closedEvents(core: AnyCore, region: string, from: Millis): Iter
   const groups = Map.groupBy(closed, ({ session, reason }) => `${KIND_WORDS[session.kind]} ${reason}`);
   for (const all of groups.values()) {
     const { at, session, reason: cause } = all.at(-1)!;
-    const peers = new Set(all.map(({ session: { clientName, remote } }) => clientName || remote.ip));
+    const peers = new Set(all.map(({ session: { clientName, remote } }) => nameOr(clientName, remote.ip)));
     const text = `${KIND_WORDS[session.kind]} connections with ${listText([...peers].sort())}`;
     yield { at, kind: "closed", region, text, cause };
   }

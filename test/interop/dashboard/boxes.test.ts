@@ -21,9 +21,12 @@ import { World } from "../../lab/topology/world.ts";
 setDefaultTimeout(120_000);
 guardProcesses();
 
+const SERVER_ID = /N[A-Z2-7]{55}/;
+
 describeInBrowser("the dashboard", () => {
   describeWith("of two boxes", ["isthmus", "2.15"], () => {
     let world: World;
+    let nameless: Member;
     let browser: Browser;
 
     const open = async (box: Member) => (await openPage(browser, `${box.monitorUrl}/ui/`)).page;
@@ -41,7 +44,7 @@ describeInBrowser("the dashboard", () => {
       });
       const { listen } = world.member("east").config["leafnodes"] as { listen: string };
       const remotes = [{ url: `nats-leaf://${listen}` }];
-      await world.run("nameless", "2.15", { server_name: "", leafnodes: { remotes } });
+      nameless = await world.run("nameless", "2.15", { server_name: "", leafnodes: { remotes } });
       browser = await launchBrowser();
     });
     afterAll(async () => {
@@ -67,20 +70,30 @@ describeInBrowser("the dashboard", () => {
       const page = await open(world.member("east"));
       await untilShown(page, ".member", "127.0.0.1");
       expect(await namesIn(page, "Connected edge servers")).toEqual(["127.0.0.1", "shop"]);
-      expect(await page.locator("#app").textContent()).not.toMatch(/N[A-Z2-7]{55}/);
+      expect(await page.locator("#app").textContent()).not.toMatch(SERVER_ID);
       await page.context().close();
     });
 
-    test("names a missing edge and a missing box", async () => {
+    test("names the missing edges and the missing box", async () => {
       const page = await open(world.member("east"));
-      await Promise.all([world.member("shop").kill(), world.member("east", 1).kill()]);
+      await Promise.all([world.member("shop").kill(), nameless.kill(), world.member("east", 1).kill()]);
       await untilShown(page, ".centre .member.is-down", /^east2missing for/);
-      await untilShown(page, '[aria-label="Missing edge servers"] .is-down', /^shopmissing for/);
-      await untilShown(page, ".tile.is-degraded", "Edges connected1 of 2");
+      // An edge server is reported only after it has been absent for 40 s.
+      const missing = page.getByRole("list", { name: "Missing edge servers" });
+      await missing
+        .getByRole("listitem")
+        .filter({ hasText: /^shopmissing for/ })
+        .waitFor({ timeout: 100_000 });
+      await untilShown(page, ".tile.is-down", "Edges connected0 of 2");
+      expect((await namesIn(page, "Missing edge servers")).sort()).toEqual(["127.0.0.1", "shop"]);
+      expect((await wireStyles(page)).at(-1)).toBe("dashed");
       for (const width of [1_440, 390]) {
         await page.setViewportSize({ width, height: 844 });
         expect([width, await overlaps(page), await tooWide(page)]).toEqual([width, [], []]);
       }
+      await page.getByRole("tab", { name: "Timeline" }).click();
+      await untilShown(page, '.event[data-kind="closed"]', "127.0.0.1");
+      expect(await page.locator("#app").textContent()).not.toMatch(SERVER_ID);
     });
   });
 });

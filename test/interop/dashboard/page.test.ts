@@ -29,6 +29,8 @@ let server: MonitorServer | null = null;
 
 /** Returns the URL of the dashboard. */
 function serve(instance: MonitoredInstance, basePath = ""): string {
+  // A running server counts its edge servers once a second.
+  instance.core.knownServers.tick(instance.now);
   server = new MonitorServer(instance.source);
   server.open({ clear: { host: "127.0.0.1", port: 0 }, secure: null, basePath });
   return `http://127.0.0.1:${server.port}${basePath}/ui/`;
@@ -88,7 +90,8 @@ describeInBrowser("the page", () => {
     await page.keyboard.press("Tab");
     expect(await focused(page)).toContain("Region");
     await page.keyboard.press("Enter");
-    await page.locator(".link-head").getByText("EAST").waitFor();
+    // WEST is not connected, so its card comes first.
+    await page.locator(".link-head").getByText("WEST").waitFor();
     await page.getByRole("tab", { name: "Traffic" }).focus();
     for (const [key, tab] of [
       ["ArrowRight", "Links"],

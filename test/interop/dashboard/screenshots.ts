@@ -42,7 +42,7 @@ try {
     speak(sender!, pattern, bytes, perSecond);
   }
   await Bun.sleep(WARM_MILLIS);
-  await take("map-light", "map", 990);
+  await take("map-light", "map", 870);
   await take("traffic-light", "traffic/singapore", 800);
   await until("the standby takes over", () => yields("frankfurt/1"), 60_000);
   await Bun.sleep(10_000);

@@ -82,8 +82,9 @@ export function overlaps(page: Page): Promise<string[]> {
     const meet = (a, b) => Math.min(a.right, b.right) - Math.max(a.left, b.left) > 1 &&
       Math.min(a.bottom, b.bottom) - Math.max(a.top, b.top) > 1;
     const leaves = (a, b) => a.left < b.left || a.right > b.right || a.top < b.top || a.bottom > b.bottom;
+    const meetsOther = (a) => all.some((b) => a !== b && meet(box(a), box(b)));
     return all
-      .filter((a) => leaves(box(a), box(a.closest(frame))) || all.some((b) => a !== b && meet(box(a), box(b))))
+      .filter((a) => leaves(box(a), box(a.closest(frame))) || meetsOther(a))
       .map((element) => element.textContent.slice(0, 80));
   })`);
 }

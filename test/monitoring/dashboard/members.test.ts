@@ -18,7 +18,7 @@ function servers(length: number, prefix: string, state: KnownServer["state"]): K
 }
 
 function leafs(...names: string[]): LinkSummary[] {
-  return names.map((name, id) => ({ key: `leaf:${id}`, series: `spoke:${name}`, name }) as LinkSummary);
+  return names.map((name, id) => ({ key: `leaf:${id}`, name, cluster: name }) as LinkSummary);
 }
 
 test("a region's card names its broken servers first, and says in words what is wrong", () => {
@@ -48,12 +48,16 @@ test("of thousands of edges, the card names a few and counts the others", () => 
   expect([connected.named.length, connected.rest]).toEqual([12, "and 1,988 more connected"]);
 });
 
-test("an edge with several accounts is named once, and a hub that we dial is no edge", () => {
-  const hub = { key: "remote:0", series: "hub:core", name: "core" } as LinkSummary;
-  const edges = { connected: 2, absent: 0, absent_servers: [] };
-  expect(edgeMembersOf(edges, [hub, ...leafs("shop-10", "shop-9", "shop-10")], NOW)).toMatchObject({
+test("an edge in several accounts is named with each, and a hub or a sidecar is no edge", () => {
+  const others = [
+    { key: "remote:0", name: "core", cluster: "core" },
+    { key: "leaf:9", name: "east/1", cluster: "east/1(a1)" },
+  ] as LinkSummary[];
+  const shops = leafs("shop-10", "shop-9", "shop-10").map((link, i) => ({ ...link, account: `A${i}` }));
+  const edges = { connected: 3, absent: 0, absent_servers: [] };
+  expect(edgeMembersOf(edges, [...others, ...shops], NOW)).toMatchObject({
     absent: { named: [], rest: "" },
-    connected: { named: [{ name: "shop-9" }, { name: "shop-10" }], rest: "" },
+    connected: { named: [{ name: "shop-9" }, { name: "shop-10 (A0)" }, { name: "shop-10 (A2)" }], rest: "" },
   });
 });
 

@@ -23,7 +23,7 @@ import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
 import type { Historyz } from "../../../src/monitoring/api/shapes/history.ts";
 import type { Leaf, Leafz } from "../../../src/monitoring/api/shapes/leafz.ts";
 import type { Routez } from "../../../src/monitoring/api/shapes/routez.ts";
-import type { RegionStatus } from "../../../src/monitoring/api/shapes/statusz.ts";
+import type { RegionProblem, RegionStatus } from "../../../src/monitoring/api/shapes/statusz.ts";
 import { cardsOf, worstFirst } from "../../../src/monitoring/dashboard/cards.ts";
 import { languageOf } from "../../../src/monitoring/dashboard/clock.ts";
 import { rowsOf } from "../../../src/monitoring/dashboard/link-rows.ts";
@@ -171,7 +171,7 @@ test("a leaf node or route without a server_name is called by its host, and keep
   const routes = [{ remote_name: id, ip: "10.0.0.8", subscriptions: 0 }];
   const links = [
     ...linksOf(gateways({}), { ...NO_LEAFS, leafs }, []),
-    ...routeLinks({ routes } as unknown as Routez),
+    ...routeLinks({ routes } as unknown as Routez, NO_STATUS),
   ];
   expect(links).toMatchObject([
     { name: "10.0.0.7", cluster: "10.0.0.7", series: `spoke:${id}` },
@@ -281,7 +281,7 @@ test("the table of links has what was sent today and this month, and the largest
   ]);
 });
 
-test("routes are links, and so are servers of the cluster that are down", () => {
+test("routes are links, and so are servers of the cluster that /statusz lists as missing", () => {
   const route = {
     remote_name: "east-2",
     rtt: "1ms",
@@ -290,20 +290,18 @@ test("routes are links, and so are servers of the cluster that are down", () => 
     out_bytes: 70,
     subscriptions: 0,
   };
-  const remotes = [
-    { url: "10.0.0.2:6222", configured: true, state: "connected" },
-    {
-      url: "10.0.0.3:6222",
-      configured: true,
-      state: "waiting",
-      reason: "Dial Failed",
-      last_error: "refused",
-    },
-  ];
-  const links = routeLinks({ routes: [route], remotes } as unknown as Routez);
+  const servers = [
+    { name: "east-2", host: "10.0.0.2", state: "up" },
+    { name: "east-3", host: "10.0.0.3", state: "missing" },
+  ] as const;
+  const problems = [{ about: "east-3", reason: "Dial Failed; refused" } as RegionProblem];
+  // This route keeps failing, but its server was dismissed.
+  const remotes = [{ url: "10.0.0.4:6222", configured: true, state: "waiting", reason: "Dial Failed" }];
+  const routez = { routes: [route], remotes } as unknown as Routez;
+  const links = routeLinks(routez, { regions: [{ name: "east", link: "own", servers }], problems });
   expect(links).toMatchObject([
     { name: "east-2", state: "up", rttMillis: 1, out: { messages: 7, bytes: 70 } },
-    { name: "10.0.0.3:6222", state: "down", why: "Dial Failed; refused" },
+    { name: "east-3", state: "down", why: "Dial Failed; refused" },
   ]);
 });
 
