@@ -65,9 +65,8 @@ export function blocksOf(page: string): Block[] {
 export function commandsFor(path: string, title: string, folder: string, hosts: string): string {
   const { text } = blocksOf(sectionOf(readPage(path), title))[0]!;
   return text
-    .replace(/^for host in .*;/m, `for host in ${hosts};`)
+    .replace(/^\(for host in .*;/m, `(for host in ${hosts};`)
     .replace(/^host=.*/, `host=${hosts}`)
-    .replaceAll("|| break", "|| exit")
     .replaceAll(" east/", ` ${folder}/`);
 }
 
@@ -77,7 +76,7 @@ export function whyNoPages(): string | undefined {
 }
 
 /** A loop, a block for one host, or a line that is not a comment, with the lines that && joins to it. */
-const COMMAND = /^for .*; do\n[\s\S]*?^done$|^host=[\s\S]*|^[^#\n](?:.*&&\n)*.*/gm;
+const COMMAND = /^\(for .*; do\n[\s\S]*?^done\)$|^host=[\s\S]*|^[^#\n](?:.*&&\n)*.*/gm;
 
 /** Commands take turns with other processes of a busy machine. */
 const COMMAND_MILLIS = 60_000;
@@ -226,7 +225,6 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
   #here(text: string, at: string): string {
     const written = /((?:[\w-]+\.)+example\.com|127\.0\.0\.1|0\.0\.0\.0):(\d{4})\b/g;
     return text
-      .replaceAll("|| break", "|| exit")
       .replace(ASKING, "$& --admin /run/isthmus/admin.sock")
       .replace(/^systemctl .*\bisthmus$/, SERVICE)
       .replace(/^systemctl .*\bisthmus@(\w)$/, PAIR_SERVICE.replace("%i", "$$1"))

@@ -63,6 +63,13 @@ test("every command of a page is run by a test, or the page marks what it needs"
   expect(left).toEqual([]);
 });
 
+test("a loop on a page fails if one of its rounds does, and leaves the reader's shell open", () => {
+  const commands = USER_PAGES.flatMap((page) => blocksOf(read(page))).filter(({ marks }) => marks[0] === "sh");
+  const loops = commands.flatMap(({ text }) => text.match(/^\(?for .*; do\n[\s\S]*?^done\)?$/gm) ?? []);
+  expect(loops.length).toBeGreaterThan(4);
+  for (const loop of loops) expect(loop).toMatch(/^\(for .* \|\| exit\ndone\)$/s);
+});
+
 test("every command and flag of Isthmus on a page exists", () => {
   for (const page of PAGES) {
     for (const [, command] of read(page).matchAll(/(?:`|^(?:\$ )?)isthmus ([a-z][^`\n#]*)/gm)) {

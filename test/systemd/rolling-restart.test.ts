@@ -20,13 +20,11 @@ cluster { name: east, port: 6222, routes: ["nats://n1:6222", "nats://n2:6222"] }
 include more/accounts.conf
 `;
 
-/** Runs the loop as the page has it, and checks that the shell survives. */
+/** Runs the loop as the page has it, and checks that the shell survives and learns of a failure. */
 async function paste(settings = ""): Promise<string> {
   const loop = commandsFor(GUIDE, "3. Add the leaf node listener", "east", HOSTS.join(" "));
-  const said = await run(
-    `${loop.replace("|| exit", "|| break").replace("bash", `${settings} bash`)}echo alive`,
-  );
-  expect(said).toEndWith("alive\n");
+  const said = await run(`set +e\n${loop.replace("bash", `${settings} bash`)}echo "status $?"`);
+  expect(said).toEndWith(said.includes("n2: healthy") ? "status 0\n" : "status 1\n");
   return said;
 }
 
