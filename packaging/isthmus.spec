@@ -33,7 +33,7 @@ if systemctl --quiet is-active isthmus; then
   echo "Isthmus still runs the old version. Run 'systemctl restart isthmus', on one server at a time, a standby first."
 fi
 if systemctl --quiet is-active 'isthmus@*'; then
-  echo "The further pairs still run the old version. Run \"systemctl restart 'isthmus@*'\", on one host at a time."
+  echo "The further boxes or pairs still run the old version. Run \"systemctl restart 'isthmus@*'\", on one host at a time."
 fi
 if systemctl --quiet is-active 'isthmus-tunnel@*'; then
   echo "The tunnel still runs the old version. Run \"systemctl restart 'isthmus-tunnel@*'\", on one host at a time."

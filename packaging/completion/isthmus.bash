@@ -10,29 +10,29 @@ _isthmus() {
   COMPREPLY=()
   case $previous in
     -c|--config|-P|--pid|--admin|--ports_file_dir|-l|--log|--nats-server|--html|--creds|--nkey|--tlscert|--tlskey|--tlsca|--nats-conf|--write|--certificates|-o|--output|--from|--to-creds|--to-nkey|--to-tlscert|--to-tlskey|--to-tlsca) _isthmus_files; return ;;
-    -a|--net|--addr|-p|--port|-n|--name|--server_name|-m|--http_port|-ms|--https_port|--pair|-sl|--signal|--log_size_limit) return ;;
+    -a|--net|--addr|-p|--port|-n|--name|--server_name|-m|--http_port|-ms|--https_port|--box|--pair|-sl|--signal|--log_size_limit) return ;;
   esac
   case ${COMP_WORDS[1]} in
     demo) words="--nats-server -h --help" ;;
     survey) words="--context -s --server --sample --seconds --price --html --json --all --user --password --token --creds --nkey --jwt --seed --tlscert --tlskey --tlsca --tlsfirst -h --help" ;;
     tunnel) words="run enable disable prepare --nats-conf --write -c --config --loopback-port -t --json -P --pid -m --http_port --admin -l --log -D --debug -h --help --unit --timeout --dry-run -y --yes" ;;
-    status) words="--all --server --price --json --admin --pair --url -h --help" ;;
-    dismiss) words="--json --admin --pair -h --help" ;;
+    status) words="--all --server --price --json --admin --box --pair --url -h --help" ;;
+    dismiss) words="--json --admin --box --pair -h --help" ;;
     check) words="-c --config --json -h --help" ;;
     import) words="--sidecar --region --servers --certificates --pairs -o --output -h --help" ;;
-    plan) words="-c --config --from --json --admin --pair -h --help" ;;
-    explain) words="--reply --from --leaf --size --json --admin --pair --url -h --help" ;;
-    healthcheck) words="--ready --any-rules --live --timeout --json --admin --pair --url -h --help" ;;
-    traffic) words="--period --region --direction --account --verdict --sort --limit --all --server --price --watch --json --admin --pair --url -h --help" ;;
-    tap) words="--account --subject --limit --rate --seconds --payload --json --admin --pair -h --help" ;;
+    plan) words="-c --config --from --json --admin --box --pair -h --help" ;;
+    explain) words="--reply --from --leaf --size --json --admin --box --pair --url -h --help" ;;
+    healthcheck) words="--ready --any-rules --live --timeout --json --admin --box --pair --url -h --help" ;;
+    traffic) words="--period --region --direction --account --verdict --sort --limit --all --server --price --watch --json --admin --box --pair --url -h --help" ;;
+    tap) words="--account --subject --limit --rate --seconds --payload --json --admin --box --pair -h --help" ;;
     bench) words="--from --to --size --rate --subjects --requests --duration --subject --inbox-prefix --timeout --json --user --to-user --password --to-password --token --to-token --creds --to-creds --nkey --to-nkey --jwt --to-jwt --seed --to-seed --tlscert --to-tlscert --tlskey --to-tlskey --tlsca --to-tlsca --tlsfirst -h --help" ;;
-    diag) words="-o --output --json --admin --pair --url -h --help" ;;
-    reload) words="--json --admin --pair -h --help" ;;
-    drain) words="--json --admin --pair -h --help" ;;
-    kick) words="--json --admin --pair -h --help" ;;
-    log-level) words="--json --admin --pair -h --help" ;;
-    yield) words="--force --json --admin --pair -h --help" ;;
-    *) words="-c --config -t -a --net --addr -p --port -n --name --server_name -P --pid -m --http_port -ms --https_port --admin --pair -sl --signal --ports_file_dir -l --log --log_size_limit -T --logtime -D --debug -V --trace -VV -DV -DVV -v --version -h --help"
+    diag) words="-o --output --json --admin --box --pair --url -h --help" ;;
+    reload) words="--json --admin --box --pair -h --help" ;;
+    drain) words="--json --admin --box --pair -h --help" ;;
+    kick) words="--json --admin --box --pair -h --help" ;;
+    log-level) words="--json --admin --box --pair -h --help" ;;
+    yield) words="--force --json --admin --box --pair -h --help" ;;
+    *) words="-c --config -t -a --net --addr -p --port -n --name --server_name -P --pid -m --http_port -ms --https_port --admin --box --pair -sl --signal --ports_file_dir -l --log --log_size_limit -T --logtime -D --debug -V --trace -VV -DV -DVV -v --version -h --help"
       if [ "$COMP_CWORD" = 1 ]; then words="demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield $words"; fi ;;
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))

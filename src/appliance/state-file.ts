@@ -6,7 +6,7 @@ import { open, rename, rm, utimes } from "node:fs/promises";
 import { join } from "node:path";
 import type { Configuration } from "../config/blocks/config.ts";
 import type { Millis } from "../lib/clock.ts";
-import { FIRST_PAIR, fileInPair } from "../lib/pair-name.ts";
+import { fileInPair } from "../lib/pair-name.ts";
 import type { Duty, Incidents } from "../monitoring/status/incidents/incidents.ts";
 import { readState, STATE_BYTES_MAX, stateText } from "../monitoring/status/incidents/saved-state.ts";
 import type { SuperClusterMonitor } from "../monitoring/super-cluster/super-cluster.ts";
@@ -25,13 +25,13 @@ const STOP_MILLIS: Millis = 2_000;
 
 /** Returns null without a state folder. */
 export function stateFileOf(
-  { stateDir, serverName, pairs }: Pick<Configuration, "stateDir" | "serverName" | "pairs">,
+  { stateDir, serverName, letter }: Pick<Configuration, "stateDir" | "serverName" | "letter">,
   core: AnyCore,
   incidents: Incidents,
   superCluster: SuperClusterMonitor | null = null,
 ): StateFile | null {
   const owner = `${core.regions.options?.identity.gateway ?? ""} ${serverName ?? ""}`;
-  const name = fileInPair(FILE_NAME, pairs?.own ?? FIRST_PAIR);
+  const name = fileInPair(FILE_NAME, letter);
   return stateDir === null ? null : new StateFile(join(stateDir, name), owner, core, incidents, superCluster);
 }
 

@@ -8,12 +8,12 @@ import { type Arguments, type Command, type Flag, keyOf } from "./command.ts";
 /** Every command has this flag. */
 export const HELP: Flag = { names: ["-h", "--help"], help: "Show this message" };
 
-/** Selects one of the pairs of sidecars on this host. */
+/** Selects one of the gateway boxes or pairs of sidecars on this host. */
 export const PAIR: Flag = {
-  names: ["--pair"],
+  names: ["--box", "--pair"],
   takes: "letter",
   pattern: new RegExp(`^[${PAIR_NAMES.join("")}]$`),
-  help: "Pair of sidecars, if this host runs several (default: a)",
+  help: "Gateway box or pair of sidecars, if this host runs several (default: a)",
 };
 
 /** nats-server flags that are not supported. */

@@ -82,7 +82,7 @@ export const SERVER_FLAGS: readonly ServerFlag[] = [
   },
   {
     ...PAIR,
-    help: "Run as this pair of sidecars from the configuration's pairs (default: a)",
+    help: "Run as this one of the host's gateway boxes or pairs of sidecars (default: a)",
     sets: ["pair"],
   },
   {

@@ -86,21 +86,26 @@ export class ServerClient {
     this.#isPairChosen = pair !== undefined;
   }
 
-  /** Tells a user who has not chosen a pair that the command does not cover this host's other pairs.
+  /** Tells a user who has not chosen a pair that the command does not cover this host's other pairs or boxes.
    *  Those in `configured` are mentioned even if they are not running. */
   async mentionOtherPairs(out: Out, configured: readonly string[] = []): Promise<void> {
     if (this.#unix === undefined || this.#isPairChosen) return;
-    const flags: string[] = [];
+    const letters: string[] = [];
     for (const pair of PAIR_NAMES.slice(1)) {
       const socket = fileInPair(this.#unix, pair);
       if (configured.includes(pair) || (existsSync(socket) && (await isListening(socket))))
-        flags.push(`--pair ${pair}`);
+        letters.push(pair);
     }
-    if (flags.length > 0)
-      out.write(
-        "stderr",
-        `isthmus: this applies only to pair a; select another pair with ${flags.join(" or ")}\n`,
-      );
+    if (letters.length === 0) return;
+    const what = (await this.#hasRoutes()) ? "box" : "pair";
+    const flags = letters.map((letter) => `--${what} ${letter}`).join(" or ");
+    out.write("stderr", `isthmus: this applies only to ${what} a; select another ${what} with ${flags}\n`);
+  }
+
+  /** False if the server does not answer, which the command itself will report. */
+  async #hasRoutes(): Promise<boolean> {
+    const varz = await this.get("/varz").catch(() => null);
+    return (varz as { cluster?: { cluster_port?: number } } | null)?.cluster?.cluster_port !== undefined;
   }
 
   get isAdmin(): boolean {

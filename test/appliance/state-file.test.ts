@@ -20,7 +20,7 @@ function started(stateDir: string | null, serverName = "one") {
   const server = new TestServer();
   server.dateAhead = Date.now() - server.now;
   const incidents = new Incidents(server.core);
-  const file = stateFileOf({ pairs: null, stateDir, serverName }, server.core, incidents)!;
+  const file = stateFileOf({ letter: "a", stateDir, serverName }, server.core, incidents)!;
   file?.restore();
   const warnings = () => server.log.filter((line) => line.includes("state file"));
   return { server, incidents, file, usage: server.core.regions.usage, warnings };

@@ -40,6 +40,7 @@ test("an empty file opens only a client listener on loopback", () => {
     webSocket: null,
     monitor: null,
     pairs: null,
+    letter: "a",
     connectionRates: { client: null, gateway: null, leaf: null, route: null, websocket: null },
     traffic: [],
     accounts: {

@@ -106,7 +106,7 @@ test("the unit of systemd leaves the JIT alive, has a valid command line, and re
 test("the template for further pairs differs from that unit only in naming the pair", () => {
   const linesOf = (name: string) => read(`packaging/${name}.service`).match(/^[^#\n].*/gm)!;
   const expected = linesOf("isthmus").map((line) =>
-    line.replace(/^Exec.*/, "$& --pair %i").replace(/^Description.*/, "$& (pair %i)"),
+    line.replace(/^Exec.*/, "$& --pair %i").replace(/^Description.*/, "$& (%i)"),
   );
   expect([...linesOf("isthmus@")]).toEqual(expected);
 });

@@ -164,6 +164,8 @@ export function build(
     gateway: gateway === undefined ? null : buildGateway(settings, gateway),
     leaf: leafnodes === undefined ? null : buildLeaf(settings, leafnodes),
     pairs: buildPairs(settings, pair),
+    /** Which of this host's pairs of sidecars, or of its gateway boxes, this server is. */
+    letter: pair,
     webSocket: websocket === undefined ? null : buildWebSocket(websocket),
     monitor: buildMonitor(settings),
     /** The maximum number of new connections per second for each listener, or null for no limit. */

@@ -55,13 +55,27 @@ export function* divisionErrors(division: Division): Iterable<readonly [pair: st
   }
 }
 
-/** Checks the settings for all pairs. `own` is the pair to which this server belongs. */
+/** Whether the settings are those of a gateway box in a cluster. A letter then selects one of the boxes on this
+ *  host, which all have the same accounts. */
+export function isClusteredBox(settings: Settings): boolean {
+  const isSidecar = (settings.leafnodes?.remotes ?? []).length > 0 || settings.pairs !== undefined;
+  return !isSidecar && listenersOf(settings).some(({ is }) => is === "routes");
+}
+
+/** Checks the settings for all pairs. `own` is the pair to which this server belongs, or its letter as a box. */
 export function checkPairs(settings: Settings, own: string, locations: Locations): void {
   const { pairs = {}, gateway } = settings;
-  if (own !== FIRST_PAIR && !Object.hasOwn(pairs, own))
-    locations.onKey(["pairs"], `there is no pair ${own}; list its accounts here, or stop its servers`);
+  const what = isClusteredBox(settings) ? "box" : "pair";
   if (own !== FIRST_PAIR && settings.admin === "auto")
-    locations.onValue(["admin"], `auto would give pair ${own} the socket of pair a; write a path instead`);
+    locations.onValue(
+      ["admin"],
+      `auto would give ${what} ${own} the socket of ${what} a; write a path instead`,
+    );
+  if (own !== FIRST_PAIR && what === "box") checkBoxPorts(settings, own, locations);
+  else if (own !== FIRST_PAIR && !Object.hasOwn(pairs, own)) {
+    const advice = "list its accounts here, or stop its servers. A further gateway box needs a cluster block";
+    locations.onKey(["pairs"], `there is no pair ${own}; ${advice}`);
+  }
   if (Object.keys(pairs).length === 0) return;
   const errors = [...divisionErrors(pairs)];
   for (const [pair, message] of errors) locations.onKey(["pairs", pair], message);
@@ -71,7 +85,7 @@ export function checkPairs(settings: Settings, own: string, locations: Locations
   checkNames(settings, locations);
   checkAccounts(settings, locations);
   checkOwnTraffic(settings, locations);
-  checkPorts(settings, locations);
+  checkPorts(settings, "pairs", [FIRST_PAIR, ...Object.keys(pairs)], locations);
   checkAddresses(settings, Object.keys(pairs).sort().at(-1)!, locations);
 }
 
@@ -129,8 +143,23 @@ function checkOwnTraffic(settings: Settings, locations: Locations): void {
   }
 }
 
-function checkPorts(settings: Settings, locations: Locations): void {
-  const all = [FIRST_PAIR, ...Object.keys(settings.pairs!)].flatMap((pair) =>
+/** The file does not say which boxes run, so a box leaves room for all letters before its own. */
+function checkBoxPorts(settings: Settings, own: string, locations: Locations): void {
+  checkPorts(settings, "boxes", PAIR_NAMES.slice(0, PAIR_NAMES.indexOf(own) + 1), locations);
+  for (const { address, port: path } of listenersOf(settings)) {
+    const needed = portInPair(address.port, own);
+    if (needed > 0 && portToBind(needed) === null)
+      locations.onValue(path, `box ${own} would need port ${needed}; use a lower port`);
+  }
+}
+
+function checkPorts(
+  settings: Settings,
+  what: string,
+  letters: readonly string[],
+  locations: Locations,
+): void {
+  const all = letters.flatMap((pair) =>
     listenersOf(settings).map(({ address: { host, port }, port: path }) => {
       return { pair, path, host, port: portInPair(port, pair) };
     }),
@@ -138,7 +167,7 @@ function checkPorts(settings: Settings, locations: Locations): void {
   for (const one of all) {
     const other = all.find((each) => each.pair > one.pair && collide(each, one));
     if (other === undefined) continue;
-    const fact = `pairs ${one.pair} and ${other.pair} would both listen on port ${one.port}`;
+    const fact = `${what} ${one.pair} and ${other.pair} would both listen on port ${one.port}`;
     locations.onValue(
       one.path,
       `${fact}, because each letter adds ${PORT_STEP} to every port; use another port`,

@@ -13,7 +13,7 @@ import type { EnvironmentVariables, FileText, WrittenValue } from "../schema/wri
 import { writtenYaml } from "../schema/yaml.ts";
 import { effectiveOf } from "./effective.ts";
 import { type Overrides, override } from "./overrides.ts";
-import { withOwnPair } from "./own-pair.ts";
+import { withOwnPair, withOwnResolver } from "./own-pair.ts";
 import { withOwnServer } from "./own-server.ts";
 
 /** A valid configuration. */
@@ -97,7 +97,12 @@ export function readWritten(
   if (locations.hasErrors) throw new ConfigurationError(diagnostics);
   return {
     settings,
-    configuration: build(withOwnPair(settings, pair), operator, environment, pair),
+    configuration: build(
+      withOwnPair(settings, pair),
+      withOwnResolver(operator, settings, pair),
+      environment,
+      pair,
+    ),
     warnings: diagnostics,
     digest: digestOf(effectiveOf(ofFile)),
     files: new Map(),
