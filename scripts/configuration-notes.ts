@@ -28,7 +28,7 @@ export const NOTES: Readonly<Record<string, string>> = {
 These keys limit how much memory each remote region can use.
 
 If you restrict a region's subjects with an \`allow\` list, Isthmus treats that region as untrusted and gives
-it [smaller defaults](../how-to/sidecars.md#the-budget-of-a-region): 128MB for \`memory\` and 512MB for
+it [smaller defaults](../how-to/regions.md#the-budget-of-a-region): 128MB for \`memory\` and 512MB for
 \`interest\`.
 
 All regions that are not listed in \`gateway.gateways\` share a single budget.

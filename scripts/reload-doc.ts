@@ -38,7 +38,7 @@ configuration allows them.
 
 These changes close a connection and open it again. **Messages are lost until the connection is back.**
 
-- Raising a remote region's [interest budget](../how-to/sidecars.md#the-budget-of-a-region) reconnects that
+- Raising a remote region's [interest budget](../how-to/regions.md#the-budget-of-a-region) reconnects that
   region if Isthmus had refused some of its subscriptions under the old budget. A region sends each
   subscription only once per connection, so Isthmus needs a new connection to get the refused ones again.
 - Changing an entry of \`leafnodes.remotes\` reconnects to that hub.

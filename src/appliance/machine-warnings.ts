@@ -1,4 +1,4 @@
-// Warns at the start about what this machine is missing. See docs/how-to/sidecars.md.
+// Warns at the start about what this machine is missing. See docs/how-to/install.md.
 
 import type { Log } from "../lib/log.ts";
 import { snappy } from "../protocol/s2/snappy.ts";

@@ -95,7 +95,7 @@ test("a cluster with gateways keeps them until Isthmus takes over, and its regio
   const { yaml, remotes, steps } = plan(`${gateway}\n${ACCOUNTS}`);
   expect(yaml.gateway.gateways.slice(2)).toEqual([{ name: "north", urls: ["nats://n:1"] }, { name: "*" }]);
   expect(remotes.map(({ disabled }: { disabled: boolean }) => disabled)).toEqual([true, true]);
-  expect(steps.at(-1)).toContain("sidecars.md#replace-gateways-by-a-sidecar");
+  expect(steps.at(-1)).toContain("sidecars.md#replace-nats-servers-gateways");
 });
 
 test("with an operator, the accounts come from a folder, and the cluster gets only a listener", () => {

@@ -5,6 +5,8 @@
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { encodeOperator } from "@nats-io/jwt";
+import { createAccount, createOperator } from "@nats-io/nkeys";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { usage } from "../../src/cli/usage.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
@@ -26,14 +28,19 @@ const SECRETS = {
   WEST_URL: "nats://east:east-for-the-test@gw.west.example.com:7222",
 };
 
-test("every configuration on a page is valid and has no warnings", () => {
+test("every configuration on a page is valid and has no warnings", async () => {
+  const operator = await encodeOperator("o", createOperator(), {
+    system_account: createAccount().getPublicKey(),
+  });
+  const readFile = (file: string) =>
+    file === "operator.jwt" ? { text: operator } : { problem: "no such file" };
   const shown = PAGES.flatMap((page) => blocksOf(read(page)).map((block) => ({ page, ...block })));
   const whole = shown.filter(
     ({ marks }) => marks[0] === "yaml" && !marks.includes("part") && !marks.includes("alerts"),
   );
   expect(whole.length).toBeGreaterThan(6);
   for (const { page, marks, text } of whole) {
-    const { warnings } = readConfiguration(text, { file: page, environment: SECRETS });
+    const { warnings } = readConfiguration(text, { file: page, environment: SECRETS, readFile });
     const unexpected = warnings.filter(({ danger }) => !marks.includes(`warns=${danger}`));
     expect(unexpected.map(formatDiagnostic)).toEqual([]);
   }

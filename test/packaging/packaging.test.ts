@@ -67,7 +67,7 @@ test("alerts and the dashboards of Grafana ask for metrics and labels that there
   );
   const targets = [...panelsOf("isthmus"), ...panelsOf("sidecars")].flatMap((panel) => panel.targets);
   const alerts = read("packaging/compose/alerts.yaml");
-  const planning = sectionOf(read("docs/how-to/sidecars.md"), "Capacity planning");
+  const planning = sectionOf(read("docs/how-to/monitoring.md"), "Alerts for capacity");
   const capacity = blocksOf(planning).find(({ marks }) => marks.includes("alerts"))!.text;
   for (const text of [alerts, capacity, ...targets.map(({ expr }) => expr)]) {
     const asked = [...text.matchAll(ASKED)];

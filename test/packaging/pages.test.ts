@@ -137,10 +137,8 @@ describeUnless(why, "every command does what the page says:", () => {
     expect(readdirSync(join(stage.folderOf(""), "east/nats/nats-1.east.example.com"))).toEqual(["nats.conf"]);
   });
 
-  test("replace nats-server's gateways", async () => {
-    const said = await stage.follow(
-      sectionOf(readPage("docs/how-to/sidecars.md"), "Replace nats-server's gateways"),
-    );
+  test("replace a nats-server", async () => {
+    const said = await stage.follow(sectionOf(readPage("docs/how-to/boxes.md"), "Replace a nats-server"));
     expect(said.match(/ is valid /g)?.length).toBe(2);
     expect(said).toContain("nats.conf was converted completely");
   });

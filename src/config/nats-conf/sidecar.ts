@@ -210,7 +210,7 @@ function stepsOf(root: ConfKey, request: SidecarRequest, yaml: string, changed: 
     `Copy hosts/HOST/isthmus/* to /etc/isthmus on ${sidecars.join(", ")}, and start Isthmus there.`,
     root.get("gateway").exists &&
       "The remotes are disabled, because alongside gateways every message would arrive twice. Continue with " +
-        "docs/how-to/sidecars.md#replace-gateways-by-a-sidecar.",
+        "docs/how-to/sidecars.md#replace-nats-servers-gateways.",
   ];
   return steps.filter((step) => step !== false);
 }
