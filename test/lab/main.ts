@@ -14,7 +14,7 @@ const USAGE = `bun run lab SCENARIO [options]
   pair      causes each fault of a pair of sidecars, and prints what becomes of the messages
   failures  causes failures between regions, and prints where an operator sees each
   delivery  causes faults at each hop of a super-cluster, and prints when and how a tunnel names each
-  quiet     runs sidecars and tunnels without a fault for an hour, and fails if the status raises an alarm
+  quiet     runs each deployment without a fault for an hour, and fails if the status raises an alarm
   compare   runs random applications and faults with plain gateways and with tunnels, and compares them
   meaning   runs random configurations and operations with nats-server and with Isthmus, and compares them
   soak      causes random faults among sidecars for an hour

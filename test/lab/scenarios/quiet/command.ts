@@ -13,6 +13,9 @@ Runs these deployments, or all, under light traffic and without a fault, by defa
 servers are asked for their status in turn. The exit code is 1 if any has raised an alarm.
 
 deployments
+  boxes              Two boxes serve clients and four edge servers, and reach a cluster with JetStream. They
+                     gain and lose accounts and users, get new certificates, and are drained and restarted.
+                     The edge servers and the cluster's servers restart too. Each problem is an alarm.
   sidecars, tunnels  Clients come and go, and the servers are reloaded, yield, are restarted as in an
                      upgrade, and get new certificates. Each problem is an alarm.
   super-cluster      Six nats-servers with JetStream and tunnels on a packet network, which needs root, are

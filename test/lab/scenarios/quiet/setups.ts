@@ -1,5 +1,6 @@
 // The deployments of `bun run lab quiet`, with their traffic. Each has two regions and mutual TLS.
 
+import type { NatsConnection } from "@nats-io/transport-node";
 import type { Statusz } from "../../../../src/monitoring/api/shapes/statusz.ts";
 import type { Superclusterz } from "../../../../src/monitoring/api/shapes/superclusterz.ts";
 import { findingsOf } from "../../../../src/monitoring/api/status.ts";
@@ -9,11 +10,12 @@ import { commandAt, untilNoProblem, untilSuperCluster } from "../../monitoring/c
 import { monitor } from "../../monitoring/endpoints.ts";
 import { FACING, securedDescriptionOf, tlsBlocksOf, withGateways } from "../../topology/sidecars.ts";
 import { SuperCluster } from "../../topology/super-cluster.ts";
-import { World } from "../../topology/world.ts";
+import { type ClientOptions, World } from "../../topology/world.ts";
 import { Flow } from "../../traffic/flow.ts";
 import { reaches, unique } from "../../traffic/messages.ts";
 import { until } from "../../wait.ts";
 import { DeliveryScenario } from "../delivery/scenario.ts";
+import { Boxes } from "./boxes.ts";
 import type { Setup } from "./watch.ts";
 
 const ACCOUNTS = ["APP", "PAY"];
@@ -22,10 +24,21 @@ const WAIT_MILLIS = 60_000;
 
 /** Each adds what it starts to the stack. */
 export const SETUPS = new Map<string, (stack: AsyncDisposableStack) => Promise<Setup>>([
+  ["boxes", boxes],
   ["sidecars", sidecars],
   ["tunnels", tunnels],
   ["super-cluster", superCluster],
 ]);
+
+async function boxes(stack: AsyncDisposableStack): Promise<Setup> {
+  const deployment = stack.use(new Boxes(ACCOUNTS));
+  await deployment.start();
+  const optionsOf = (region: string) => deployment.clientOptions(region);
+  return {
+    ...(await operated(stack, deployment.world, ["east", "west"], {}, optionsOf)),
+    ...deployment.changes,
+  };
+}
 
 async function sidecars(stack: AsyncDisposableStack): Promise<Setup> {
   let authority: Authority;
@@ -77,16 +90,19 @@ async function operated(
   world: World,
   clusters: readonly [string, string],
   steps: Setup["steps"],
+  optionsOf: (cluster: string) => ClientOptions = () => ({}),
 ): Promise<Setup> {
   const servers = world.members().filter(({ kind }) => kind === "isthmus");
-  const [east, west] = await Promise.all(clusters.map((name) => world.client(name, { account: "APP" })));
+  const clientOf = (cluster: string, account: string) =>
+    world.client(cluster, { account, ...optionsOf(cluster) });
+  const [east, west] = await Promise.all(clusters.map((name) => clientOf(name, "APP")));
   await reaches(east!, west!, WAIT_MILLIS);
   await untilNoProblem(servers);
   // A flow ends when its client closes.
   new Flow(east!, [west!], { everyMillis: 100 }).start();
   new Flow(west!, [east!], { everyMillis: 200, kind: "requests" }).start();
   const visits = (async () => {
-    for (let i = 0; !stack.disposed; i++) await visit(world, clusters[i % 2]!);
+    for (let i = 0; !stack.disposed; i++) await visit(await clientOf(clusters[i % 2]!, "PAY"));
   })();
   stack.defer(() => visits);
   const ask = async (server: Member) => {
@@ -96,9 +112,8 @@ async function operated(
   return { servers, steps, pollMillis: 1_000 / servers.length, ask };
 }
 
-/** A client connects, subscribes, publishes and leaves. */
-async function visit(world: World, cluster: string): Promise<void> {
-  const client = await world.client(cluster, { account: "PAY" });
+/** A new client subscribes, publishes and leaves. */
+async function visit(client: NatsConnection): Promise<void> {
   client.subscribe(unique("visit"), { queue: "visitors", callback: () => {} });
   client.publish("visits");
   await Bun.sleep(VISIT_MILLIS);

@@ -6,8 +6,11 @@ const PAUSE_MILLIS = 5_000;
 
 export interface Setup {
   readonly servers: readonly Member[];
-  /** By name: what the operator does to each server in turn, in each round. "upgrade" restarts it. */
+  /** By name: what the operator does to each server in turn, in each round. "upgrade" restarts it, and so
+   *  does "drain", during which the server is still asked, but need not answer. */
   readonly steps: Readonly<Record<string, (server: Member, round: number) => unknown>>;
+  /** By the name of a step: the servers to which it applies, if those are not `servers`. */
+  readonly targets?: Readonly<Record<string, readonly Member[]>>;
   /** From asking one server to asking the next. */
   readonly pollMillis: number;
   /** Returns what the server shows. Any alarm fails the run, and notices are only counted. */
@@ -25,6 +28,7 @@ export class Watch {
   #step = "at rest";
   /** The server that is being restarted. It is not asked until it is ready; the others are. */
   #restarting: Member | null = null;
+  #draining: Member | null = null;
   #isOver = false;
 
   constructor(
@@ -62,11 +66,12 @@ export class Watch {
   async #round(round: number): Promise<void> {
     await Bun.sleep(PAUSE_MILLIS);
     for (const [step, act] of Object.entries(this.setup.steps))
-      for (const server of this.setup.servers) {
+      for (const server of this.setup.targets?.[step] ?? this.setup.servers) {
         this.#step = `${step} of ${server.name}`;
         if (step === "upgrade") this.#restarting = server;
+        if (step === "drain") this.#draining = server;
         await act(server, round);
-        this.#restarting = null;
+        this.#restarting = this.#draining = null;
         count(this.#steps, step);
         await Bun.sleep(PAUSE_MILLIS);
       }
@@ -82,6 +87,7 @@ export class Watch {
     if (server === this.#restarting) return;
     const shown = await this.setup.ask(server).catch((error: Error) => error);
     if (server === this.#restarting) return;
+    if (shown instanceof Error && server === this.#draining) return;
     if (shown instanceof Error) return this.#fail(server, { kind: "no answer", reason: shown.message });
     this.#answers++;
     for (const { kind } of shown.notices ?? []) count(this.#notices, kind);
