@@ -83,7 +83,7 @@ const COMMAND_MILLIS = 60_000;
 
 /** Commands that find the admin socket of this machine. */
 const ASKING =
-  /(?<=^|^ssh \S+ )isthmus (?:status|explain|diag|healthcheck|reload|log-level|yield)\b(?!.* --(?:url|admin))/;
+  /(?<=^|^ssh \S+ )isthmus (?:status|explain|diag|healthcheck|reload|log-level|yield|dismiss)\b(?!.* --(?:url|admin))/;
 
 /** What systemd starts. */
 const SERVICE = /^ExecStart=\S+\/(.*)$/m.exec(readPage("packaging/isthmus.service"))![1]!;
@@ -240,6 +240,7 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
       )
       .replaceAll("/var/lib/nats", "store")
       .replaceAll(/\/(?:etc|run)\/(?:isthmus|nats)\//g, "./")
+      .replaceAll("/var/lib/isthmus/", "./")
       .replace(written, (_, host: string, port: string) => {
         const isName = !/^\d/.test(host);
         const machine = isName ? host.replace(".example.com", "") : at;
@@ -318,10 +319,11 @@ function merge(base: YAMLMap, more: YAMLMap): void {
   }
 }
 
-/** Entries with the same name are the same entry. */
+/** Entries with the same name or user are the same entry. */
 function mergeEntries(base: YAMLSeq, more: readonly YAMLMap[]): void {
+  const nameOf = (entry: YAMLMap) => entry.get("name") ?? entry.get("user");
   for (const entry of more) {
-    const old = base.items.filter(isMap).find((each) => each.get("name") === entry.get("name"));
+    const old = base.items.filter(isMap).find((each) => nameOf(each) === nameOf(entry));
     if (old === undefined) base.add(entry);
     else merge(old, entry);
   }

@@ -52,6 +52,9 @@ const COPY = block(
 /** A server on a Stage sees a changed configuration only when a command runs at its machine. */
 const RELOAD = block(`sh run at=${SIDECARS}`, "isthmus reload");
 
+/** Writes the configuration of a nats-server whose resolver accepts `nsc push`. */
+const RESOLVER = "nsc generate config --nats-resolver >operator.conf";
+
 /** The text with the regions in each other's place. */
 function exchanged(text: string): string {
   return text.replaceAll(/east|west/g, (region) => (region === "east" ? "west" : "east"));
@@ -227,6 +230,25 @@ describeUnless(why, "every command does what the page says:", () => {
     const passwords = readPage("docs/how-to/certificates.md");
     await stage.follow(sectionOf(passwords, "Credentials files").replace(" with=operator", ""));
     await stage.follow(request);
+  });
+
+  testUnless(whyNo("nsc", findTool("nsc")), "a gateway box in operator mode", async () => {
+    await stage.close();
+    stage = new Stage({});
+    const tutorial = readPage("docs/tutorials/gateway-box.md");
+    const box = sectionOf(tutorial, "1. Start the box");
+    const west = sectionOf(tutorial, "2. Connect the other region")
+      .replace(/^accounts .*\njetstream .*/m, "include operator.conf")
+      .replace(/^```conf file/m, `${block("sh run at=nats-1.west,nats-2.west", RESOLVER)}$&`);
+    await stage.follow(block("sh run", "nsc add operator --name acme --sys"));
+    await stage.follow(
+      sectionOf(tutorial, "Create certificates") + box.slice(0, box.indexOf("```yaml")) + west,
+    );
+    await stage.follow(sectionOf(readPage("docs/how-to/boxes.md"), "Operator mode"));
+    const nats = (host: string) => `nats -s ${host}.example.com:4222 --creds billing.creds`;
+    await stage.follow(block("sh start", `${nats("nats-2.west")} reply greet 'hello from west'`));
+    const request = block("sh run", `${nats("gw-1.east")} --tlsca certificates/ca.crt request greet ''`);
+    await stage.follow(`${request}\nIt prints \`hello from west\`.\n${block("sh run at=gw-1.east", STATUS)}`);
   });
 
   testUnless(whyNo("nsc", findTool("nsc")), "regions with different operators", async () => {
