@@ -4,11 +4,14 @@ import { readPage } from "../page.ts";
 
 export interface Panel {
   readonly title: string;
+  readonly type: string;
   readonly targets: readonly { readonly expr: string; readonly legendFormat: string }[];
 }
 
+/** Leaves out the headings of rows, which Grafana stores as panels. */
 export function panelsOf(dashboard: "isthmus" | "sidecars"): Panel[] {
-  return JSON.parse(readPage(`packaging/grafana/${dashboard}.json`)).panels;
+  const { panels } = JSON.parse(readPage(`packaging/grafana/${dashboard}.json`)) as { panels: Panel[] };
+  return panels.filter(({ type }) => type !== "row");
 }
 
 /** Replaces the variables of a query, as Grafana does. Throws for one that has no value. */
