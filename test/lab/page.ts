@@ -1,7 +1,7 @@
 // Follows a document as a reader would: writes its files and runs its commands in order, with real servers.
 // The first line of a code block has its marks:
 //
-//   file=NAME   the block is this file; into=NAME: it is merged into this YAML file
+//   file=NAME   the block is this file; into=NAME: it is merged into this file
 //   run         the commands succeed; refused: they end with "no responders"
 //   start       the command is a server or a subscriber, which runs until the end
 //   at=HOST     the machine of the file or the command, HOST.example.com; or several: at=HOST,HOST
@@ -90,13 +90,13 @@ const SERVICE = /^ExecStart=\S+\/(.*)$/m.exec(readPage("packaging/isthmus.servic
 const PAIR_SERVICE = /^ExecStart=\S+\/(.*)$/m.exec(readPage("packaging/isthmus@.service"))![1]!;
 
 /** What systemd starts for each service. `systemctl` leaves a file with its name on the machine. */
-const SERVICES = { isthmus: SERVICE, "nats-server": "nats-server -c nats.conf" };
+const SERVICES = { isthmus: SERVICE, "nats-server": "nats-server -c nats-server.conf" };
 
 /** The scripts of the package. Each machine seems to have it; `bun run test systemd` installs it. */
 const [SCRIPTS, SCRIPTS_HERE] = ["/usr/share/isthmus/", join(REPO_ROOT, "packaging/")];
 
 /** An expression of sed that turns the folders of a machine into its working folder. */
-const FOLDERS = `s#/(etc/(isthmus|nats|default)|run/isthmus)/#./#g; s#${SCRIPTS}#${SCRIPTS_HERE}#g`;
+const FOLDERS = `s#/(etc/(isthmus|nats|default)|run/isthmus)/#./#g; s#/etc/nats#./nats#g; s#/var/lib/nats#store#g; s#${SCRIPTS}#${SCRIPTS_HERE}#g`;
 
 /** A sidecar finds itself by its certificate, so each has an address that no other certificate has. */
 const SIDECAR = /^gw-\d\./;
@@ -163,7 +163,7 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
       if (markOf(block, "with") !== undefined) continue;
       const commands = block.text.replaceAll("\\\n", " ").match(COMMAND) ?? [];
       for (const at of (markOf(block, "at") ?? READER).split(",")) {
-        this.#write(block, at);
+        writeBlock(block, (name) => join(this.folderOf(at), name));
         for (const command of commands) {
           if (block.marks.includes("start")) await this.#start(command, at);
           if (block.marks.includes("run")) said += await this.#run(command, at, block);
@@ -209,16 +209,6 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
   #addressOf(sidecar: string): string {
     if (!this.#sidecars.includes(sidecar)) this.#sidecars.push(sidecar);
     return `127.0.1.${this.#sidecars.indexOf(sidecar) + 1}`;
-  }
-
-  #write(block: Block, at: string): void {
-    const [file, into] = [markOf(block, "file"), markOf(block, "into")];
-    if (file !== undefined) writeFileSync(join(this.folderOf(at), file), block.text);
-    if (into === undefined) return;
-    const path = join(this.folderOf(at), into);
-    const [base, more] = [readFileSync(path, "utf8"), block.text].map((text) => parseDocument(text));
-    merge(base!.contents as YAMLMap, more!.contents as YAMLMap);
-    writeFileSync(path, `${base}`);
   }
 
   /** The text with free ports in place of the addresses of the document, and folders in place of machines. */
@@ -305,8 +295,34 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
   }
 }
 
-function markOf({ marks }: Block, name: string): string | undefined {
+export function markOf({ marks }: Block, name: string): string | undefined {
   return marks.find((mark) => mark.startsWith(`${name}=`))?.slice(name.length + 1);
+}
+
+/** Writes the file that a block names, if it names one. `pathOf` says where that file is. */
+export function writeBlock(block: Block, pathOf: (name: string) => string): void {
+  const [file, into] = [markOf(block, "file"), markOf(block, "into")];
+  if (file !== undefined) writeFileSync(pathOf(file), block.text);
+  if (into === undefined) return;
+  const old = readFileSync(pathOf(into), "utf8");
+  if (block.marks[0] === "conf") {
+    writeFileSync(pathOf(into), replaceLines(old, block.text));
+    return;
+  }
+  const base = parseDocument(old);
+  merge(base.contents as YAMLMap, parseDocument(block.text).contents as YAMLMap);
+  writeFileSync(pathOf(into), `${base}`);
+}
+
+/** Each new line replaces the line that is the same up to its first list. */
+function replaceLines(text: string, more: string): string {
+  const lines = text.split("\n");
+  for (const line of more.trimEnd().split("\n")) {
+    const at = lines.findIndex((old) => old.split("[")[0]!.trim() === line.split("[")[0]!.trim());
+    if (at < 0) throw new Error(`the file has no line like ${line}`);
+    lines[at] = line;
+  }
+  return lines.join("\n");
 }
 
 /** Adds the keys of `more` to `base`. Texts keep their quotes, which decide what is a variable. */

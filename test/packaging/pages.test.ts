@@ -100,7 +100,7 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.follow(block("sh run at=gw-1.east", STATUS));
 
     // The stage does not restart a server that is running.
-    for (const machine of ["edge-1", "gw-1.east"]) await stage.stop(machine);
+    for (const machine of ["edge-1", "gw-1.east", "nats-1.west", "nats-2.west"]) await stage.stop(machine);
     await stage.follow(copyingTwice(secondBox));
     await stage.follow(
       block("sh run at=gw-1.east,gw-2.east", "stat -c %a tls tls/tls.key | xargs | grep -x '750 640'"),
@@ -134,10 +134,14 @@ describeUnless(why, "every command does what the page says:", () => {
 
   test("fetching the nats-servers' files twice does not nest their directories", async () => {
     const step = sectionOf(readPage("docs/tutorials/sidecar.md"), "2. Write the files");
-    // The stage would turn /etc/nats/ into "./", which is copied without its own name.
-    const copy = step.slice(0, step.indexOf("Run `isthmus import`")).replace(":/etc/nats/", ":/");
-    await stage.follow(copy + copy);
-    expect(readdirSync(join(stage.folderOf(""), "east/nats/nats-1.east.example.com"))).toEqual(["nats.conf"]);
+    const copy = step.slice(0, step.indexOf("Run `isthmus import`"));
+    await stage.follow(
+      block("sh run at=nats-1.east", "mkdir nats && touch nats/accounts.conf") + copy + copy,
+    );
+    const files = readdirSync(join(stage.folderOf(""), "east/nats/nats-1.east.example.com"), {
+      recursive: true,
+    });
+    expect(files.sort()).toEqual(["nats", "nats-server.conf", "nats/accounts.conf"]);
   });
 
   test("replace a nats-server", async () => {
@@ -195,7 +199,7 @@ describeUnless(why, "every command does what the page says:", () => {
     stage = new Stage({});
     const guide = readPage("docs/tutorials/sidecar.md")
       .replace(" with=operator", "")
-      .replace(/^jetstream \{[^`]*/m, "include operator.conf\n")
+      .replace(/^jetstream \{[^`]*/m, "include nats-operator.conf\n")
       .replaceAll("--user shop --password $SHOP_PASSWORD", "--creds SHOP.creds");
     const { trial, request, standbys } = partsOf(guide);
     const run = (...commands: string[]) => stage.follow(block("sh run", commands.join("\n")));
@@ -210,7 +214,7 @@ describeUnless(why, "every command does what the page says:", () => {
     );
     // The accounts are preloaded into a resolver that accepts `nsc push`.
     const resolver =
-      "nsc generate config --mem-resolver | sed 's/MEMORY/{ type: full, dir: jwt }/' >operator.conf";
+      "nsc generate config --mem-resolver | sed 's/MEMORY/{ type: full, dir: jwt }/' >nats-operator.conf";
     await stage.follow(block("sh run at=nats-1.east,nats-2.east,nats-1.west,nats-2.west", resolver));
     await run("nsc edit operator --account-jwt-server-url nats://nats-1.east.example.com:4222");
     const said = await stage.follow(trial + standbys);

@@ -111,7 +111,9 @@ health=${shellWord(healthUrl)}
 health=\${NATS_HEALTH_URL:-$health}
 servers=\${NATS_SERVER_COUNT:-${serverCount}}
 wait_seconds=\${NATS_WAIT_SECONDS:-300}
-cd "\${NATS_CONFIG_DIR:-$here/..}"
+# Debian's package and the units of NATS keep the configuration directly in /etc.
+if [ -e "$here/../$main" ]; then folder=$here/..; else folder=$here/../..; fi
+cd "\${NATS_CONFIG_DIR:-$folder}"
 
 ${SHELL_FUNCTIONS}
 command -v curl >/dev/null || fail "install curl, which the health check needs"
