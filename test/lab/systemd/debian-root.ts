@@ -12,6 +12,9 @@ const SUITE = "bookworm";
  *  procps, certificates.sh needs openssl, and the tests use curl. */
 const PACKAGES = "systemd,dbus,systemd-container,iproute2,rpm,procps,openssl,curl";
 
+/** Adds Debian's own nats-server, which starts with the machine, and a firewall. */
+export const WITH_NATS_SERVER = `${PACKAGES},nftables,nats-server`;
+
 /** Returns the folder. The first call takes a minute, and throws the error of apt or mmdebstrap. */
 export async function debianRoot(packages = PACKAGES): Promise<string> {
   const root = join(CACHE_DIR, `debian-${SUITE}-${Bun.hash.crc32(packages)}`);

@@ -15,7 +15,7 @@ const UNIT = "[Service]\nUser=nats\nExecStart=/usr/local/bin/nats-server -c /etc
 
 export const whyNoFleet = whyNoMachines() ?? whyNoPages();
 
-let machines: Machines;
+export let machines: Machines;
 export const hosts = new Map<string, Machine>();
 
 /** Gives the calling test file its own machines and the package, and stops the machines at its end. */

@@ -33,11 +33,13 @@ export interface Machine {
   run(command: string): Promise<string>;
   /** Shuts the machine down, and boots it again with an empty /run. */
   reboot(): Promise<void>;
+  /** Ends the machine so that its peers get neither a FIN nor a reset. Returns a function that boots it. */
+  cutPower(): Promise<() => Promise<void>>;
 }
 
 export class Machines {
   readonly dir = mkdtempSync(join(tmpdir(), "isthmus-machines-"));
-  /** The folder with `ssh root@HOST COMMAND` and `scp`. */
+  /** The folder with `ssh root@HOST COMMAND`, `scp` and `nats`. */
   readonly programs = join(this.dir, "bin");
   readonly #machines: Machine[] = [];
   readonly #processes: ServerProcess[] = [];
@@ -50,26 +52,29 @@ export class Machines {
     const path = `s#^root@([^:]*):#${this.dir}/\\1#`;
     for (const [name, script] of Object.entries({
       ssh: `host=\${1#root@}; shift; exec ${enter} sh -c "cd /srv; \${*:-bash}"`,
+      nats: `exec ${findNatsCli()} --no-context "$@"`,
       // The paths are not quoted, because scp expands wildcards in a remote path.
       scp: `for word; do shift; set -- "$@" $(echo "$word" | sed -E '${path}'); done; exec cp -L "$@"`,
     }))
       writeFileSync(join(this.programs, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   }
 
-  /** Starts a fresh machine, with nats-server and nats in /usr/local/bin. One call at a time. */
-  async boot(host: string): Promise<Machine> {
+  /** Starts a fresh machine, with nats-server and nats in /usr/local/bin, or else with nothing but
+   *  `packages`. One call at a time. */
+  async boot(host: string, packages?: string): Promise<Machine> {
     const lan = this.#processes[0] ?? (await this.#openLan());
     const root = join(this.dir, host);
     const tools = [findNatsServer("2.15")?.path, findNatsCli()].filter((path) => path !== undefined);
-    await $`cp -a --reflink=auto ${await debianRoot()} ${root}`;
-    for (const tool of tools) await $`cp --reflink=auto ${tool} ${root}/usr/local/bin/`;
+    await $`cp -a --reflink=auto ${await debianRoot(packages)} ${root}`;
+    if (packages === undefined)
+      for (const tool of tools) await $`cp --reflink=auto ${tool} ${root}/usr/local/bin/`;
     const enter = [...GUARD, "nsenter", `--net=/proc/${lan.pid}/ns/net`, "unshare", "--mount"];
     const address = addressOf(this.#machines.length);
     const run = (command: string) => this.run("ssh", `root@${host}`, command);
     const powerOn = async (): Promise<ServerProcess> => {
       rmSync(`${root}.pid`, { force: true });
       const command = [...enter, join(import.meta.dir, "boot.sh"), root, host];
-      const started = await this.#start(host, command, /runs systemd/);
+      const started = await this.start(host, command, /runs systemd/);
       await run(`ip address add ${address}/24 dev host0 && ip link set host0 up`);
       await until(`${host} has booted`, () => run("systemctl is-active multi-user.target"), BOOT_MILLIS);
       return started;
@@ -81,11 +86,18 @@ export class Machines {
       await running.stop();
       running = await powerOn();
     };
-    const machine = { host, root, run, reboot };
+    const cutPower = async () => {
+      await run("ip link set host0 down");
+      await running.stop();
+      return async (): Promise<void> => {
+        running = await powerOn();
+      };
+    };
+    const machine = { host, root, run, reboot, cutPower };
     this.#machines.push(machine);
     const hosts = this.#machines.map((each, index) => `${addressOf(index)} ${each.host}\n`).join("");
-    for (const each of this.#machines)
-      writeFileSync(join(each.root, "etc/hosts"), `127.0.0.1 localhost\n${hosts}`);
+    for (const folder of [this.dir, ...this.#machines.map((each) => join(each.root, "etc"))])
+      writeFileSync(join(folder, "hosts"), `127.0.0.1 localhost\n${hosts}`);
     let running = await powerOn();
     return machine;
   }
@@ -103,6 +115,13 @@ export class Machines {
     return `${stdout}`;
   }
 
+  /** The words behind which a command of this machine reaches the machines' ports, by their names. */
+  get onLan(): string[] {
+    const enter = ["nsenter", `--net=/proc/${this.#processes[0]!.pid}/ns/net`, "unshare", "--mount"];
+    const script = `mount --bind ${this.dir}/hosts /etc/hosts && PATH=${this.programs}:$PATH exec "$@"`;
+    return [...enter, "sh", "-c", script, "sh"];
+  }
+
   async close(): Promise<void> {
     for (const each of this.#processes.splice(0).reverse()) await each.stop();
     rmSync(this.dir, { recursive: true, force: true });
@@ -110,11 +129,13 @@ export class Machines {
 
   /** The process that holds the network namespace with the bridge. */
   #openLan(): Promise<ServerProcess> {
-    const script = "ip link add lan up type bridge && echo bridged && exec sleep infinity";
-    return this.#start("lan", ["unshare", "--net", "sh", "-c", script], /bridged/);
+    const script = `ip link add lan up type bridge && ip address add 192.0.2.254/24 dev lan &&
+      echo bridged && exec sleep infinity`;
+    return this.start("lan", ["unshare", "--net", "sh", "-c", script], /bridged/);
   }
 
-  async #start(name: string, command: readonly string[], ready: RegExp): Promise<ServerProcess> {
+  /** Starts a process in `dir`, which runs until `close`. */
+  async start(name: string, command: readonly string[], ready: RegExp): Promise<ServerProcess> {
     const started = await ServerProcess.start({ name, command, cwd: this.dir, ready });
     this.#processes.push(started);
     return started;
