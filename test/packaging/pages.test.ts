@@ -53,7 +53,7 @@ const COPY = block(
 const RELOAD = block(`sh run at=${SIDECARS}`, "isthmus reload");
 
 /** Writes the configuration of a nats-server whose resolver accepts `nsc push`. */
-const RESOLVER = "nsc generate config --nats-resolver >operator.conf";
+const RESOLVER = "nsc generate config --nats-resolver >nats-operator.conf";
 
 /** The text with the regions in each other's place. */
 function exchanged(text: string): string {
@@ -73,6 +73,51 @@ function partsOf(guide: string) {
   };
 }
 
+/** Follows the guide to gateway boxes, with the servers of their tutorial, and checks each change. */
+async function operateBoxes(stage: Stage, tutorial: string): Promise<void> {
+  const follow = (title: string) => stage.follow(sectionOf(readPage("docs/how-to/boxes.md"), title));
+  const serves = async (service: string, client: string, subject: string): Promise<void> => {
+    await stage.follow(block("sh start", `nats -s ${service}.example.com:4222 reply ${subject} served`));
+    const request = `nats -s ${client}.example.com:4222 request ${subject} ''`;
+    const tls = client.includes("@gw-") ? " --tlsca certificates/ca.crt" : "";
+    await stage.follow(`${block("sh run", request + tls)}\nIt prints \`served\`.\n`);
+  };
+  const editWest = (edit: string) =>
+    stage.follow(block("sh run at=nats-1.west,nats-2.west", `sed -i '${edit}' nats-server.conf`));
+  const west = ["nats-1.west", "nats-2.west"];
+
+  await editWest("s/^accounts { /&BILLING { users: [{ user: billing, password: billing-secret }] }, /");
+  for (const server of west) stage.reload(server);
+  await follow("Add an account");
+  await serves("billing:billing-secret@nats-1.west", "billing:billing-secret@gw-2.east", "invoices.new");
+
+  await follow("Add an edge server");
+  const edge = sectionOf(tutorial, "4. Connect an edge server").split("Check that the")[0]!;
+  await stage.follow(edge.replaceAll("edge-1", "edge-2").replace("shop:shop-secret", "edge-2:edge-2-secret"));
+  await serves("billing:billing-secret@nats-2.west", "edge-2", "invoices.paid");
+
+  await follow("Add a region");
+  const region = sectionOf(tutorial, "2. Connect the other region");
+  const entry = /^ *\{ name: west, .*$/m.exec(region)![0].replaceAll("//", "//gateway:gateway-secret@");
+  const north = region
+    .replaceAll("west", "north")
+    .replaceAll("server_name: nats", "server_name: north")
+    .replaceAll(/^jetstream .*\n|, jetstream: true/gm, "")
+    .replace("gateways: [\n", `$&${entry}\n`);
+  await stage.follow(north);
+  await editWest(`/gateways: \\[/a ${entry.replaceAll("west", "north")}`);
+  for (const server of west) {
+    await stage.stop(server);
+    await stage.follow(block(`sh run at=${server}`, "systemctl restart nats-server"));
+  }
+  await serves("shop:shop-secret@nats-2.north", "shop:shop-secret@gw-1.east", "from.east");
+  await serves("shop:shop-secret@nats-1.north", "shop:shop-secret@nats-2.west", "from.west");
+
+  await stage.stop("edge-2");
+  await follow("Missing servers");
+  await stage.follow(block("sh run at=gw-1.east,gw-2.east", STATUS));
+}
+
 const why = whyNoPages();
 describeUnless(why, "every command does what the page says:", () => {
   let stage: Stage;
@@ -81,7 +126,7 @@ describeUnless(why, "every command does what the page says:", () => {
   });
   afterEach(() => stage.close());
 
-  test("a gateway box with clients, an edge server that uses a stream in the other region, and a second box", async () => {
+  test("a gateway box with clients, an edge server that uses a stream, a second box, and later changes", async () => {
     const page = readPage("docs/tutorials/gateway-box.md");
     const [rules, secondBox] = [sectionOf(page, "6. Restrict what crosses"), sectionOf(page, "A second box")];
     const run = (command: string, prints: string) =>
@@ -116,7 +161,10 @@ describeUnless(why, "every command does what the page says:", () => {
     await run(`${atWest} consumer info ORDERS packer`, "Outstanding Acks: 0");
     await run(`${atBox("gw-2", "pay")} --js-api-prefix SHOP.API stream get ORDERS 1`, "two lamps");
     await stage.follow(block("sh run refused", `${atBox("gw-2")} request internal ''`));
-  });
+
+    await stage.follow(block("sh start at=gw-1.east", "systemctl start isthmus"));
+    await operateBoxes(stage, page);
+  }, 360_000);
 
   test.each([
     ["a password", "authorization { user: shop, password: shop-secret }"],
@@ -242,7 +290,7 @@ describeUnless(why, "every command does what the page says:", () => {
     const tutorial = readPage("docs/tutorials/gateway-box.md");
     const box = sectionOf(tutorial, "1. Start the box");
     const west = sectionOf(tutorial, "2. Connect the other region")
-      .replace(/^accounts .*\njetstream .*/m, "include operator.conf")
+      .replace(/^accounts .*\njetstream .*/m, "include nats-operator.conf")
       .replace(/^```conf file/m, `${block("sh run at=nats-1.west,nats-2.west", RESOLVER)}$&`);
     await stage.follow(block("sh run", "nsc add operator --name acme --sys"));
     await stage.follow(
