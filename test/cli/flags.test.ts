@@ -134,7 +134,7 @@ test.each(["-h", "--help -p 1", "help"])(
   async (line) => {
     const { exitCode, stdout } = await commandLine(split(line));
     expect(exitCode).toBe(0);
-    expect(stdout.match(/(?<=^ +|, )--?\w+/gm)).toHaveLength(38);
+    expect(stdout.match(/(?<=^ +|, )--?\w+/gm)).toHaveLength(39);
     const [commands = "", options] = stdout.split("\nServer options");
     expect(commands).toMatch(/^Isthmus connects [^.]+\.\n\nUsage: /);
     expect(commands).toMatch(/^Set up a tunnel:\n +tunnel enable +Add a tunnel/m);
@@ -150,10 +150,10 @@ test.each(["kick -h", "help kick"])("%p shows the help of one command", async (l
 Close a client (cid:N), gateway (gid:N) or leaf node (lid:N) connection.
 
 Options:
-    --json           Print JSON
-    --admin <file>   Path of the server's admin socket
-    --pair <letter>  Pair of sidecars, if this host runs several (default: a)
-    -h, --help       Show this message
+    --json                  Print JSON
+    --admin <file>          Path of the server's admin socket
+    --box, --pair <letter>  Gateway box or pair of sidecars, if this host runs several (default: a)
+    -h, --help              Show this message
 `);
 });
 

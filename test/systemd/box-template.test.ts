@@ -86,7 +86,7 @@ async function allAreHealthy(): Promise<void> {
   for (const { host, letter } of BOXES) await prints(host, `isthmus status --box ${letter}`, /^no problems/);
 }
 
-/** A box that is still making its first connections. As in `bun run lab quiet`, it is asked once it is ready. */
+/** A box that is still connecting. As in `bun run lab quiet`, it is asked once it is ready. */
 let starting: (typeof BOXES)[number] | null = null;
 
 /** Asks the boxes for their problems during the changes, and returns those. A stopped box does not answer. */

@@ -55,14 +55,14 @@ export function* divisionErrors(division: Division): Iterable<readonly [pair: st
   }
 }
 
-/** Whether the settings are those of a gateway box in a cluster. A letter then selects one of the boxes on this
- *  host, which all have the same accounts. */
+/** Whether the settings are those of a gateway box in a cluster. A letter then selects one of the boxes on
+ *  this host, which all have the same accounts. */
 export function isClusteredBox(settings: Settings): boolean {
   const isSidecar = (settings.leafnodes?.remotes ?? []).length > 0 || settings.pairs !== undefined;
   return !isSidecar && listenersOf(settings).some(({ is }) => is === "routes");
 }
 
-/** Checks the settings for all pairs. `own` is the pair to which this server belongs, or its letter as a box. */
+/** Checks the settings for all pairs. `own` is this server's pair, or its letter as a box. */
 export function checkPairs(settings: Settings, own: string, locations: Locations): void {
   const { pairs = {}, gateway } = settings;
   const what = isClusteredBox(settings) ? "box" : "pair";

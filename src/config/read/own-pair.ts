@@ -27,7 +27,7 @@ export function withOwnPair(settings: Settings, pair: string): Settings {
   };
 }
 
-/** Gives a further box its own directory of JWTs, because a resolver assumes that nobody else writes there. */
+/** Gives a further box its own directory of JWTs, because a resolver assumes it is the only writer. */
 export function withOwnResolver(operator: OperatorConfiguration | null, settings: Settings, pair: string) {
   if (operator === null || operator.directory === null || !isClusteredBox(settings)) return operator;
   return { ...operator, directory: { ...operator.directory, dir: fileInPair(operator.directory.dir, pair) } };
