@@ -71,8 +71,8 @@ test("every command of a page is run by a test, or the page marks what it needs"
 });
 
 test("a loop on a page fails if one of its rounds does, and leaves the reader's shell open", () => {
-  const commands = USER_PAGES.flatMap((page) => blocksOf(read(page))).filter(({ marks }) => marks[0] === "sh");
-  const loops = commands.flatMap(({ text }) => text.match(/^\(?for .*; do\n[\s\S]*?^done\)?$/gm) ?? []);
+  const blocks = USER_PAGES.flatMap((page) => blocksOf(read(page)));
+  const loops = blocks.flatMap(({ text }) => text.match(/^\(?for .*; do\n[\s\S]*?^done\)?$/gm) ?? []);
   expect(loops.length).toBeGreaterThan(4);
   for (const loop of loops) expect(loop).toMatch(/^\(for .* \|\| exit\ndone\)$/s);
 });

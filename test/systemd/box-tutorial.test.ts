@@ -1,5 +1,5 @@
 // The gateway box tutorial on Debian machines with Debian's own nats-server, and the faults that its system
-// must survive or name: `bun run test systemd`. The tests build on each other, and print the times they measure.
+// must survive or name: `bun run test systemd`. The tests build on each other, and print their times.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
@@ -14,7 +14,7 @@ import { rejectionOf, until } from "../lab/wait.ts";
 setDefaultTimeout(600_000);
 useFleet();
 
-/** The rules also admit the requests that measure the interruptions, and a drain does not take two minutes. */
+/** The rules also admit the requests that measure the interruptions, and a drain is shorter. */
 const PAGE = readPage("docs/tutorials/gateway-box.md")
   .replace("server_name: gw-1\n", "$&lame_duck_duration: 30s\n")
   .replace(/^( +- )greet\n/m, '$&$1"probe.*"\n');
@@ -74,12 +74,13 @@ async function isHealthy(): Promise<void> {
   for (const box of BOXES) await prints(box, "isthmus status", /^no problems/);
 }
 
-/** Waits until `isthmus status` fails at this box with a problem that names the host. */
-async function expectNamed(title: string, box: string, host: RegExp, from: number): Promise<void> {
-  // The problems come before the first table, which may list healthy servers too.
-  const problems = "isthmus status >said || sed -E '/^[A-Z]{4,}  /,$d' said";
-  const said = await prints(box, problems, host);
-  console.log(`${title}: named by ${box} within ${seconds(Date.now() - from)}\n${said.trim()}`);
+/** Waits until `isthmus status` fails at these boxes with a problem of this kind that names the host. */
+async function expectNamed(boxes: string[], kind: string, host: string, from: number): Promise<void> {
+  const problem = new RegExp(`^${kind} (?:.|\\n )*${host}(?:.|\\n )*`, "m");
+  for (const box of boxes) {
+    const said = await prints(box, "isthmus status >said || cat said", problem);
+    console.log(`${box} after ${seconds(Date.now() - from)}: ${problem.exec(said)}`);
+  }
   expect(Date.now() - from).toBeLessThan(60_000);
 }
 
@@ -139,7 +140,7 @@ describeUnless(whyNoFleet, "the gateway box tutorial with Debian's nats-server:"
     const rules =
       "table inet fault { chain out { type filter hook output priority 0; tcp dport 7222 drop; }; }";
     await at("nats-2.west", `nft '${rules}'`);
-    for (const box of BOXES) await expectNamed("firewall", box, /nats-2/, from);
+    await expectNamed(BOXES, "server cut off", "nats-2", from);
     await at("nats-2.west", "nft delete table inet fault");
     await isHealthy();
   });
@@ -151,11 +152,13 @@ describeUnless(whyNoFleet, "the gateway box tutorial with Debian's nats-server:"
         `ssh root@nats-1.west.example.com 'cat >/etc/nats/gateway-tls/tls.crt && systemctl restart nats-server' <${file}`,
       );
     // The intermediate certificate follows the server's own.
-    await run(`openssl x509 -in ${valid} -CA certificates/west.ca.crt -CAkey certificates/west.ca.key -days 0 >expired
+    await run(`host=nats-1.west.example.com ca=certificates/west.ca
+      openssl req -new -key certificates/$host/tls.key -subj /CN=$host -addext subjectAltName=DNS:$host |
+        openssl x509 -req -copy_extensions copy -CA $ca.crt -CAkey $ca.key -days 0 >expired
       sed '1,/END CERTIFICATE/d' ${valid} >>expired && sleep 2`);
     const from = Date.now();
     await use("expired");
-    for (const box of BOXES) await expectNamed("expired certificate", box, /nats-1/, from);
+    await expectNamed(BOXES, "server cut off", "nats-1", from);
     await use(valid);
     await isHealthy();
   });
@@ -165,7 +168,7 @@ describeUnless(whyNoFleet, "the gateway box tutorial with Debian's nats-server:"
       at("edge-1", `sed -i s/${from}/${to}/ /etc/nats-server.conf && systemctl restart nats-server`);
     const from = Date.now();
     await change("shop-secret", "wrong-secret");
-    for (const box of BOXES) await expectNamed("wrong password", box, /edge-1/, from);
+    await expectNamed(BOXES, "edge refused", "edge-1", from);
     await change("wrong-secret", "shop-secret");
     await isHealthy();
   });
@@ -177,7 +180,7 @@ describeUnless(whyNoFleet, "the gateway box tutorial with Debian's nats-server:"
     const millis = await interruptionBy("power loss", async () => {
       powerOn = await hosts.get("gw-1.east")!.cutPower();
     });
-    await expectNamed("power loss", "gw-2.east", /gw-1/, from).finally(powerOn);
+    await expectNamed(["gw-2.east"], "server missing", "gw-1", from).finally(powerOn);
     await isHealthy();
     expect(millis).toBeLessThan(10_000);
   });

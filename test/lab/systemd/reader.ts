@@ -9,7 +9,7 @@ import { WITH_NATS_SERVER } from "./debian-root.ts";
 import { hosts, machines, run, WAIT_MILLIS } from "./fleet.ts";
 
 /** A reader is slower than the servers are to connect. All other commands must succeed at the first try. */
-const MAY_BE_EARLY = /^nats |^curl |isthmus status/;
+const MAY_BE_EARLY = /^nats |isthmus status/;
 
 /** Boots HOST.example.com with this package and nothing of the other. The fleet knows it as `host`. */
 export async function bootWith(name: "isthmus" | "nats-server", host: string): Promise<void> {
@@ -41,7 +41,7 @@ function pathOf(name: string, host: string | undefined): string {
   return join(hosts.get(host)!.root, name.endsWith(".yaml") ? "etc/isthmus" : "etc", name);
 }
 
-/** The reader's machine has the package's program in its working folder, and its scripts in the repository. */
+/** The reader has the package's program in the working folder, and its scripts in the repository. */
 function atReader(script: string): string[] {
   const here = script.replaceAll("/usr/share/isthmus/", join(REPO_ROOT, "packaging/"));
   return [...machines.onLan, "bash", "-ec", `PATH=$PWD:$PATH\n${here}`];
