@@ -18,10 +18,10 @@ testUnless(whyNoFleet, "the sidecar tutorial connects two clusters of Debian's n
   const [certificates, steps, check] = readPage("docs/tutorials/sidecar.md")
     .replaceAll("$SHOP_PASSWORD r", "shop-secret r")
     .split(/^## (?:2\. Write the files|Check both directions|Add the standbys)$/m);
+  for (const region of ["east", "west"]) await bootWith("isthmus", `gw-1.${region}`);
   await follow(certificates!);
   for (const [region, text] of Object.entries({ east: steps!, west: exchanged(steps!) })) {
     const servers = [`nats-1.${region}`, `nats-2.${region}`];
-    await bootWith("isthmus", `gw-1.${region}`);
     for (const host of servers) await bootWith("nats-server", host);
     // The reader's cluster already runs with the file that the tutorial shows.
     const copy = text.indexOf("Copy the configuration");
