@@ -145,8 +145,11 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.follow(block("sh run at=gw-1.east", STATUS));
 
     // The stage does not restart a server that is running.
-    for (const machine of ["edge-1", "gw-1.east", "nats-1.west", "nats-2.west"]) await stage.stop(machine);
-    await stage.follow(copyingTwice(secondBox));
+    const [boxes, peers] = secondBox.split("Every peer needs");
+    await stage.stop("gw-1.east");
+    await stage.follow(copyingTwice(boxes!));
+    for (const machine of ["edge-1", "nats-1.west", "nats-2.west"]) await stage.stop(machine);
+    await stage.follow(peers!);
     await stage.follow(
       block("sh run at=gw-1.east,gw-2.east", "stat -c %a tls tls/tls.key | xargs | grep -x '750 640'"),
     );
