@@ -70,7 +70,8 @@ function restore(gone: Texts, back: Texts): void {
 function textsOf(configuration: Configuration, ports: Ports, monitor: MonitorPorts): Texts {
   const { pidFile, portsFileDir } = configuration;
   const texts = new Map<string, string>();
-  if (pidFile !== null) texts.set(pidFile, `${process.pid}\n`);
+  // `nats-server --signal` refuses a file that ends with a newline.
+  if (pidFile !== null) texts.set(pidFile, `${process.pid}`);
   if (portsFileDir !== null) {
     const document = JSON.stringify(portsFields(configuration, ports, monitor));
     texts.set(join(portsFileDir, `isthmus_${process.pid}.ports`), document);

@@ -136,6 +136,10 @@ export class MonitorServer {
       return errorResponse(405, "method not allowed", { Allow: "GET, HEAD" });
     if (url.length > URL_BYTES_MAX) return errorResponse(414, "URI too long");
     const parsed = requestUrl(request);
+    // Tools that append `/varz` to a URL with a trailing slash rely on this redirect of Go's ServeMux. The
+    // parser has already resolved `.` and `..`. With one leading slash, the target cannot name another host.
+    if (parsed.pathname.includes("//"))
+      return errorResponse(307, "", { Location: parsed.pathname.replace(/\/+/g, "/") + parsed.search });
     const path = withoutBase(parsed.pathname, basePath);
     if (path !== null && Dashboard.owns(path)) return this.#answerDashboard(path, request.headers);
     const endpoint = path === null ? undefined : requestAt(path);

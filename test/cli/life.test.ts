@@ -60,7 +60,7 @@ describe("pid file and ports file", () => {
     const pidFile = join(dir, "isthmus.pid");
     const gateway = { name: "A", listen: "127.0.0.1:-1" };
     const { isthmus, ports } = await start({ pid_file: pidFile, gateway, leafnodes: { listen: "[::1]:-1" } });
-    expect(readFileSync(pidFile, "utf8")).toBe(`${isthmus.pid}\n`);
+    expect(readFileSync(pidFile, "utf8")).toBe(`${isthmus.pid}`);
     const [url, monitor] = [ports.nats[0]!, ports.monitoring[0]!];
     expect(ports).toMatchObject({
       nats: [expect.stringMatching(/^nats:\/\/127\.0\.0\.1:[1-9]\d+$/)],

@@ -83,7 +83,8 @@ const EXPORTED = {
 
 describeUnless(whyNo("prometheus-nats-exporter", exporter), "prometheus-nats-exporter", () => {
   test("makes its metrics from the endpoints of Isthmus", async () => {
-    const url = peopled();
+    // NATS's Helm chart writes the URL with this slash, so the exporter asks for `//varz`.
+    const url = `${peopled()}/`;
     const port = freePort();
     const flags = ["-varz", "-connz", "-subz", "-routez", "-gatewayz", "-leafz", "-accstatz", "-healthz"];
     child = Bun.spawn(
