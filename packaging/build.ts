@@ -12,7 +12,6 @@ import { writeImage } from "./image.ts";
 import { writePackages } from "./packages.ts";
 
 const ROOT = join(import.meta.dir, "..");
-const NATS_VALUES = `isthmus-nats-values-${PRODUCT_VERSION}.yaml`;
 const COMPONENTS = "isthmus.cdx.json";
 const CHECKSUMS = "SHA256SUMS";
 
@@ -76,8 +75,13 @@ async function main(): Promise<void> {
     rmSync(join(folder, "isthmus"), { force: true });
     linkSync(join(folder, name), join(folder, "isthmus"));
   }
-  files.push(...(await writeImage(executables, folder)), packChart(folder), NATS_VALUES, COMPONENTS);
-  cpSync(join(ROOT, "packaging/helm/nats-tunnel.yaml"), join(folder, NATS_VALUES));
+  files.push(...(await writeImage(executables, folder)), packChart(folder));
+  for (const deployment of ["box", "tunnel"]) {
+    const name = `isthmus-${deployment}-values-${PRODUCT_VERSION}.yaml`;
+    cpSync(join(ROOT, `packaging/helm/nats-${deployment}.yaml`), join(folder, name));
+    files.push(name);
+  }
+  files.push(COMPONENTS);
   writeFileSync(join(folder, COMPONENTS), `${JSON.stringify(componentList(), null, 2)}\n`);
   const sums = await Promise.all(
     files.map(async (name) => `${await checksum(join(folder, name))}  ${name}\n`),

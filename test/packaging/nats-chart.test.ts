@@ -1,4 +1,4 @@
-// What NATS's own chart writes with packaging/helm/nats-tunnel.yaml. test/kubernetes runs it on a real node.
+// What NATS's own chart writes with the values in packaging/helm. test/kubernetes runs it on a real node.
 
 import { afterAll, expect, test } from "bun:test";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -12,7 +12,7 @@ import { blocksOf, readPage } from "../lab/page.ts";
 import { freePort } from "../lab/ports.ts";
 import { describeUnless, whyNo } from "../lab/skip.ts";
 import { findTool } from "../lab/tools/find.ts";
-import { NATS_CHART, TUNNEL_VALUES } from "../lab/tools/helm.ts";
+import { BOX_VALUES, NATS_CHART, TUNNEL_VALUES } from "../lab/tools/helm.ts";
 
 const helm = findTool("helm");
 const dir = mkdtempSync(join(tmpdir(), "isthmus-nats-chart-"));
@@ -120,5 +120,24 @@ describeUnless(whyNo("helm", helm), "the values for NATS's chart", () => {
     ["isthmus.confg: there is no such value", "--set=isthmus.confg.http=8221"],
   ])("refuse a release that cannot work: %s", (message, flag) => {
     expect(render(TUNNEL, flag).error).toContain(message);
+  });
+});
+
+describeUnless(whyNo("helm", helm), "the values for gateway boxes in NATS's chart", () => {
+  const BOX = [`--values=${BOX_VALUES}`, "--set=container.image.registry=registry.example.com"];
+
+  test("replace the nats-server, and keep the user's patches", () => {
+    const { error, pod } = render(...BOX, CUSTOM, "--set=config.jetstream.enabled=false");
+    const box = named(pod, "nats");
+    expect([error, box.image]).toEqual(["", `registry.example.com/isthmus:${PRODUCT_VERSION}`]);
+    for (const list of [box.volumeMounts!, pod.volumes!])
+      expect(list.map(({ name }) => name).slice(-3)).toEqual(["operator", "isthmus", "isthmus-run"]);
+  });
+
+  test.each([
+    ["container.image.registry: write the registry", "--set=container.image.registry="],
+    ["a gateway box stores no streams", "--set=config.jetstream.enabled=true"],
+  ])("refuse a release that cannot work: %s", (message, flag) => {
+    expect(render(...BOX, flag).error).toContain(message);
   });
 });

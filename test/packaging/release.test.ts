@@ -106,10 +106,11 @@ describeUnless(whyNot, "the release", () => {
       ...ofPlatforms,
       ...(mmdebstrap === undefined ? [] : [IMAGE]),
       CHART,
-      `isthmus-nats-values-${PRODUCT_VERSION}.yaml`,
+      `isthmus-box-values-${PRODUCT_VERSION}.yaml`,
+      `isthmus-tunnel-values-${PRODUCT_VERSION}.yaml`,
       "isthmus.cdx.json",
     ]);
-    const small = files.slice(-2);
+    const small = files.slice(-3);
     for (const name of small) {
       const digest = new Bun.CryptoHasher("sha256").update(readFileSync(join(dir, name))).digest("hex");
       expect(sums).toContain(`${digest}  ${name}`);

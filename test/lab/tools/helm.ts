@@ -9,3 +9,4 @@ export const NATS_CHART = join(import.meta.dir, "nats-chart-2.14.2.tgz");
 
 /** Our values for that chart. */
 export const TUNNEL_VALUES = join(REPO_ROOT, "packaging/helm/nats-tunnel.yaml");
+export const BOX_VALUES = join(REPO_ROOT, "packaging/helm/nats-box.yaml");
