@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { $ } from "bun";
 import type { Pod, Service } from "kubernetes-types/core/v1";
 import { whyNoCertificates } from "../lab/certificates.ts";
@@ -123,12 +123,13 @@ export class Cluster {
     const file = join(this.dir, `${namespace}-${release}.json`);
     writeFileSync(file, JSON.stringify(values));
     const flags = ["--install", "--wait", "--timeout", timeout, "-f", file];
-    const deployed = this.helm(namespace, "upgrade", release, chart, ...flags);
-    while (Bun.peek.status(deployed) === "pending") {
-      await this.#assignAddresses(namespace);
-      await Bun.sleep(500);
-    }
-    return deployed;
+    return this.#asCloud(namespace, this.helm(namespace, "upgrade", release, chart, ...flags));
+  }
+
+  /** Runs the commands of a guide in `dir`, until one fails. They may create load balancers in `namespace`. */
+  shell(namespace: string, commands: string) {
+    const path = [join(KUBERNETES_DIR, "bin"), dirname(findTool("helm")!), process.env["PATH"]].join(":");
+    return this.#asCloud(namespace, this.#run("env", "-C", this.dir, `PATH=${path}`, "sh", "-ec", commands));
   }
 
   /** The pods, events and latest log lines of a namespace, to explain a failure. */
@@ -149,6 +150,15 @@ export class Cluster {
         if (existsSync(cgroup)) await until(`${cgroup} is empty`, () => rmdirSync(cgroup) ?? true);
       }
     rmSync(this.dir, { recursive: true });
+  }
+
+  /** Gives the load balancers of a namespace their addresses while `work` lasts. */
+  async #asCloud<T>(namespace: string, work: Promise<T>): Promise<T> {
+    while (Bun.peek.status(work) === "pending") {
+      await this.#assignAddresses(namespace);
+      await Bun.sleep(500);
+    }
+    return work;
   }
 
   async #assignAddresses(namespace: string): Promise<void> {

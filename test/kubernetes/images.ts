@@ -1,6 +1,6 @@
 // The images of the node, which has no registry: that of a release, and ones with NATS's programs.
 
-import { cpSync, mkdirSync, mkdtempSync, renameSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { $ } from "bun";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
@@ -10,6 +10,10 @@ import { findNatsServer, REPO_ROOT } from "../lab/tools/nats-server.ts";
 
 export const REGISTRY = "registry.example.com";
 export const NATS_TAG = "2.15";
+export const NEXT_VERSION = "next";
+export const EXPORTER = "prometheus-nats-exporter";
+/** The tag that the chart asks for. The program has the version of the other tests. */
+const EXPORTER_TAG = "0.20.1";
 
 const ARCHITECTURE = process.arch === "x64" ? "amd64" : process.arch;
 
@@ -25,6 +29,18 @@ export async function writeImages(dir: string, busybox: string): Promise<void> {
   } as const;
   for (const [name, [programs, ...command]] of Object.entries(images))
     await writeArchive(join(folder, `${name}.tar`), mkdtempSync(join(dir, "image-")), programs, command);
+}
+
+/** Adds what a release of gateway boxes needs to the images of `writeImages`: the reloader and the exporter
+ *  under the names that NATS's chart uses by default, and Isthmus as the version `NEXT_VERSION`. */
+export async function writeBoxImages(dir: string): Promise<void> {
+  const [own, natsio] = [join(dir, "images", REGISTRY), join(dir, "images/docker.io/natsio")];
+  for (const folder of [own, natsio]) mkdirSync(folder, { recursive: true });
+  symlinkSync(`isthmus:${PRODUCT_VERSION}.tar`, join(own, `isthmus:${NEXT_VERSION}.tar`));
+  const reloader = `${RELOADER}:${RELOADER_VERSION}.tar`;
+  symlinkSync(join(own, "natsio", reloader), join(natsio, reloader));
+  const [file, scratch] = [join(natsio, `${EXPORTER}:${EXPORTER_TAG}.tar`), mkdtempSync(join(dir, "image-"))];
+  await writeArchive(file, scratch, { exporter: findTool(EXPORTER)! }, ["exporter"]);
 }
 
 /** It downloads Debian's C library, so it runs in the network of the runner. */

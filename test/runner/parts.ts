@@ -104,7 +104,10 @@ const PARTS: Readonly<Record<string, Part>> = {
     env: { ISTHMUS_TEST_OLD: "1" },
   },
   sim: { includes: matching("test/simulation/**"), env: { SIM_SEEDS: "50" } },
-  kubernetes: { includes: matching("test/kubernetes/**"), tools: ["2.15", "helm", "kubernetes"] },
+  kubernetes: {
+    includes: matching("test/kubernetes/**"),
+    tools: ["2.15", "helm", "prometheus-nats-exporter", "kubernetes"],
+  },
   systemd: { includes: matching("test/systemd/**"), tools: ["2.15", "2.10", "nats", "mmdebstrap"] },
 };
 
