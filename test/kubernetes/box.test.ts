@@ -1,6 +1,7 @@
 // Gateway boxes in NATS's own chart on a real node, installed with the guide's commands. Under JetStream
-// traffic from clients and an edge server, they go from two to three, reload, upgrade, return to two, and lose
-// a pod. West and the edge server run on the node, outside Kubernetes. `bun run test kubernetes` runs it.
+// traffic from clients and an edge server, they go from two to three, reload, upgrade, return to two, and
+// lose a pod. West and the edge server run on the node, outside Kubernetes. `bun run test kubernetes` runs
+// it.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";

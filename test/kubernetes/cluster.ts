@@ -126,7 +126,7 @@ export class Cluster {
     return this.#asCloud(namespace, this.helm(namespace, "upgrade", release, chart, ...flags));
   }
 
-  /** Runs the commands of a guide in `dir`, until one fails. They may create load balancers in `namespace`. */
+  /** Runs a guide's commands in `dir`, until one fails. They may create load balancers in `namespace`. */
   shell(namespace: string, commands: string) {
     const path = [join(KUBERNETES_DIR, "bin"), dirname(findTool("helm")!), process.env["PATH"]].join(":");
     return this.#asCloud(namespace, this.#run("env", "-C", this.dir, `PATH=${path}`, "sh", "-ec", commands));
