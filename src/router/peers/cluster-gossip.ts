@@ -64,9 +64,13 @@ export class ClusterGossip {
   announceLameDuck(now: Millis): void {
     if (this.routes.options === null) return;
     this.#isLame = true;
-    for (const { egress } of this.routes.servers)
-      egress.text(routeInfoLine(this.routes.options.identity, { isLameDuck: true }));
+    for (const session of this.routes.servers) this.announceIfLame(session);
     this.core.clients.renew(now);
+  }
+
+  /** Call it for a new route too, because its server has missed the announcement or has forgotten it. */
+  announceIfLame({ egress }: RouteSession): void {
+    if (this.#isLame) egress.text(routeInfoLine(this.routes.options!.identity, { isLameDuck: true }));
   }
 
   /** Stops advertising another server to clients, because that server is about to stop. */

@@ -189,6 +189,7 @@ export class Routes implements RouteHost, RouteTable {
       session.egress.text(routeReplyKeyLine(this.options!.identity.serverId, this.core.replyKeys.own));
     this.core.gateways?.routeJoined(session);
     this.gossip.addressesChanged(session.peer.addresses, now);
+    this.gossip.announceIfLame(session);
     return "ready";
   }
 

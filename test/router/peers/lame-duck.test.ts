@@ -1,7 +1,7 @@
 // Lame duck mode: which connections are informed, when they are closed, and when it ends.
 
 import { expect, test } from "bun:test";
-import { TestServer } from "../../support/test-server.ts";
+import { routeInfoOf, TestServer } from "../../support/test-server.ts";
 
 const TIMES = { durationMillis: 120_000, gracePeriodMillis: 10_000 };
 
@@ -44,6 +44,15 @@ test("spokes receive INFO with ldm, and hubs and gateways do not", () => {
   expect(spoke.receivedRaw()).toMatch(/^INFO \{.*"ldm":true\}\r\n$/);
   expect(hub.receivedRaw()).toBe("");
   expect(gateway.receivedRaw()).toBe("");
+});
+
+test("a route that connects during lame duck mode receives INFO with ldm too", () => {
+  const server = new TestServer({ route: {} });
+  server.client();
+  lame(server);
+  const route = server.rawRoute();
+  route.send('CONNECT {"name":"NB","cluster":"A"}', routeInfoOf("B"));
+  expect(route.receivedRaw()).toContain('"ldm":true');
 });
 
 test("connections stay open for the grace period, and are closed one after another in the remaining time", () => {
