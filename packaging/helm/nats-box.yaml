@@ -22,6 +22,8 @@ container:
   merge:
     # The image has no nats-server to send the signal.
     lifecycle: { preStop: { exec: { command: [isthmus, -sl=ldm=/var/run/nats/nats.pid] } } }
+    # A box has no streams to restore, so it starts in a second.
+    startupProbe: { initialDelaySeconds: 1, periodSeconds: 2, failureThreshold: 150 }
     # The chart's /healthz would let an upgrade stop the next box before a new one has reached the other regions.
     readinessProbe: { httpGet: { path: /readyz }, initialDelaySeconds: 0, periodSeconds: 2, timeoutSeconds: 2, failureThreshold: 2 }
     securityContext: &restricted

@@ -214,7 +214,8 @@ describeUnless(whyNoCluster() ?? whyNo(EXPORTER, findTool(EXPORTER)), "gateway b
     for (const { image } of await boxes()) expect(image).toBe(`${REGISTRY}/isthmus:${NEXT_VERSION}`);
     for (const out of await Promise.all(logs)) {
       expect(out).toMatch(/Entering lame duck mode.*Closing existing clients.*Server Exiting/s);
-      expect(out).not.toMatch(PROBLEM);
+      // A new release is cut off until its load balancer works, so this begins with the first change.
+      expect(out.replace(/^.*?"hangup"/s, "")).not.toMatch(PROBLEM);
     }
   });
 
