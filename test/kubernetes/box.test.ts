@@ -228,7 +228,12 @@ describeUnless(whyNoCluster() ?? whyNo(EXPORTER, findTool(EXPORTER)), "gateway b
       await until("the third box is gone", async () => (await boxes()).length === 2, WAIT_MILLIS);
     });
     expect(await boxes()).toEqual(before.slice(0, 2));
-    for (const { name } of await boxes()) expect(await logOf(name)).not.toMatch(PROBLEM);
+    for (const { name } of await boxes()) {
+      // A box that is still remembered would become a problem later.
+      const status = () => follow(STATUS!.replace("east-0", name));
+      await until("it has forgotten east-2", async () => !/east-2/.test((await status()).out), WAIT_MILLIS);
+      expect(await logOf(name)).not.toMatch(PROBLEM);
+    }
   });
 
   test("a key that needs a restart is reported until the pods have restarted", async () => {
