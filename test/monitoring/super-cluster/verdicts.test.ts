@@ -77,5 +77,5 @@ test.each([
 
 test("the remedy for a missing server does not assume that its nats-server has stopped", () => {
   const { problems } = findingsOfSuperCluster(new Map([["east", [east({}), DOWN]]]), 0);
-  expect(problems[0]!.remedy).toMatch(/tunnel or its nats-server is down.*isthmus status on that host/);
+  expect(problems[0]!.remedy).toMatch(/it and any tunnel beside it are up.*isthmus status on that host/);
 });

@@ -45,7 +45,7 @@ export const REMEDIES = {
   "heavy packet loss": "find where the network between the regions drops packets, for example with mtr",
   "backlog full": "reduce that account's traffic, give the link more bandwidth, or raise max_backlog",
   "server missing":
-    "check that it is up, and run isthmus status on its host if it has Isthmus; if it was removed for good, run isthmus dismiss",
+    "check that it and any tunnel beside it are up, and run isthmus status on that host; if it was removed for good, run isthmus dismiss",
   "server cut off":
     "read its log, check its certificate and the firewalls from its host to this gateway port, and list this region in its gateways",
   "edge missing":
