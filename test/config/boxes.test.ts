@@ -48,9 +48,9 @@ test("each box has its own directory of account JWTs", async () => {
   const operator = await encodeOperator("o", createOperator(), {
     system_account: createAccount().getPublicKey(),
   });
-  const dirOf = (letter: string) =>
-    read(letter, { operator, resolver: { type: "full", dir: "/var/lib/isthmus/jwt" } }).accounts.operator!
-      .directory!.dir;
+  const dirOf = (letter: string, dir = "/var/lib/isthmus/jwt") =>
+    read(letter, { operator, resolver: { type: "full", dir } }).accounts.operator!.directory!.dir;
+  expect(dirOf("b", "/var/lib/isthmus/jwt/")).toBe("/var/lib/isthmus/jwt@b");
   expect([dirOf("a"), dirOf("b")]).toEqual(["/var/lib/isthmus/jwt", "/var/lib/isthmus/jwt@b"]);
 });
 

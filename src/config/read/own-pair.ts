@@ -30,7 +30,9 @@ export function withOwnPair(settings: Settings, pair: string): Settings {
 /** Gives a further box its own directory of JWTs, because a resolver assumes it is the only writer. */
 export function withOwnResolver(operator: OperatorConfiguration | null, settings: Settings, pair: string) {
   if (operator === null || operator.directory === null || !isClusteredBox(settings)) return operator;
-  return { ...operator, directory: { ...operator.directory, dir: fileInPair(operator.directory.dir, pair) } };
+  // With a trailing slash, the new directory would lie inside that of the first box.
+  const dir = fileInPair(operator.directory.dir.replace(/(?<=[^/])\/+$/, ""), pair);
+  return { ...operator, directory: { ...operator.directory, dir } };
 }
 
 /** All boxes belong to one cluster and one region, so the URLs that they dial stay as they are. */
