@@ -43,6 +43,8 @@ export abstract class BaseCore {
   /** Counters of closed connections. */
   readonly past: PastTraffic;
   totalConnections = 0;
+  /** Whether stop() was called. Monitoring goes on answering until the output has been flushed. */
+  isStopped = false;
   readonly startedAt: Millis;
   /** The other regions, as monitoring reads them. */
   abstract readonly regions: RegionView;
@@ -117,6 +119,7 @@ export abstract class BaseCore {
 
   /** Closes all connections; the caller then flushes them and closes their sockets. */
   stop(): void {
+    this.isStopped = true;
     for (const session of this.sessions.values()) session.close("Server Shutdown");
   }
 

@@ -109,6 +109,7 @@ export class TunnelCore extends BaseCore implements TunnelHost {
   }
 
   override stop(): void {
+    this.isStopped = true;
     this.tunnel.stop();
   }
 

@@ -20,7 +20,7 @@ import type { RouteSession } from "../route/session.ts";
 import { type ClusterServer, ClusterServers } from "./cluster-servers.ts";
 import { ConnectedPeers } from "./connected-peers.ts";
 import { EdgeServers } from "./edge-servers.ts";
-import { RegionServers } from "./region-servers.ts";
+import { RECONNECT_MILLIS, RegionServers } from "./region-servers.ts";
 import { hostIn, ownNameOf, type ServerState } from "./server-state.ts";
 
 const UPDATE_MILLIS: Millis = 1_000;
@@ -46,6 +46,8 @@ export class KnownServers {
   readonly peers: ConnectedPeers;
   /** The remote clusters by gateway name. */
   readonly #regions = new Map<string, RegionServers>();
+  /** When each other region was last connected, including those that consist of sidecars. */
+  readonly #upAt = new Map<string, Millis>();
   #updatesAt: Millis = 0;
   /** The accounts with which the absent edge servers were last compared. */
   #users: ConfiguredUsers | null = null;
@@ -144,6 +146,8 @@ export class KnownServers {
     if (remotes === undefined) return;
     for (const name of this.#regions.keys()) if (!remotes.has(name)) this.#regions.delete(name);
     const states = regionStates(this.core);
+    for (const region of this.#upAt.keys()) if (!states.has(region)) this.#upAt.delete(region);
+    for (const [region, { state }] of states) if (state === "up") this.#upAt.set(region, now);
     const connected = Map.groupBy(this.peers.gateways, ({ scope }) => scope);
     for (const [name, { listed, session }] of remotes) {
       if (namesServer(name)) continue;
@@ -183,11 +187,14 @@ export class KnownServers {
   }
 
   /** Whether the region was connected a moment ago, and another server at either end is about to take over
-   *  from one that has stopped. */
+   *  from one that has stopped. A server that has just joined a cluster assumes so, because it has yet to
+   *  learn which regions are connected to the others. */
   isReconnecting(region: string): boolean {
-    const { gateways, routes } = this.core;
-    const hasOthers = routes.options !== null || (gateways?.remotes.all.get(region)?.listed?.length ?? 0) > 1;
-    return hasOthers && this.#regions.get(region)?.wasJustUp(this.core.now()) === true;
+    const { gateways, routes, startedAt } = this.core;
+    const isClustered = routes.options !== null;
+    const hasOthers = isClustered || (gateways?.remotes.all.get(region)?.listed?.length ?? 0) > 1;
+    const upAt = this.#upAt.get(region) ?? (isClustered ? startedAt : Number.NEGATIVE_INFINITY);
+    return hasOthers && this.core.now() - upAt < RECONNECT_MILLIS;
   }
 
   /** Makes all servers of the cluster forget the absent servers with this name or host. Returns their region,

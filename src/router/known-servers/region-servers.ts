@@ -7,7 +7,7 @@ import type { ConnectedPeer } from "./connected-peers.ts";
 import { ABSENT_MILLIS, hostIn, PLANNED_MILLIS, type ServerState } from "./server-state.ts";
 
 /** The time that a cluster needs to connect through another server after one has stopped. */
-const RECONNECT_MILLIS: Millis = 5_000;
+export const RECONNECT_MILLIS: Millis = 5_000;
 
 type Peers = ReadonlyMap<string, ConnectedPeer>;
 
@@ -80,11 +80,6 @@ export class RegionServers {
     };
     review(entry, address, peers, true, now);
     this.#entries.set(address, entry);
-  }
-
-  /** Whether the cluster was connected a moment ago. */
-  wasJustUp(now: Millis): boolean {
-    return now - this.#upAt < RECONNECT_MILLIS;
   }
 
   /** A server that has only just left is omitted. */

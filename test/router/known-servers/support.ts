@@ -56,6 +56,8 @@ export class Box extends TestServer {
     const [here, there] = [this.route(other.name, infoOf(other)), other.route(this.name, infoOf(this))];
     this.#routes.push({ other, here, there });
     other.#routes.push({ other: this, here: there, there: here });
+    // route() has discarded the first list of regions.
+    for (const { core } of [this, other]) core.gateways?.regions.changed();
     return here;
   }
 

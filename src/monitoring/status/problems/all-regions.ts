@@ -4,7 +4,7 @@
 import type { Millis } from "../../../lib/clock.ts";
 import type { Lasting } from "../../../lib/lasting.ts";
 import { printable } from "../../../lib/printable.ts";
-import { regionOf } from "../../../lib/region-name.ts";
+import { namesServer, regionOf } from "../../../lib/region-name.ts";
 import { type ProblemGroup, REPORT_PROBLEMS_MAX } from "../../../protocol/report.ts";
 import type { AnyCore } from "../../../server/any-core.ts";
 import type { ServerReport } from "../../../server/region-view.ts";
@@ -81,7 +81,8 @@ export function problemsOfRegions(
     return streak === undefined ? null : core.now() - streak.since;
   };
   const [ours, ...others] = regions;
-  const active = new Set(others.map(([, reports]) => reports[0]!.report.active));
+  // All boxes of a region report its name as the active server, so the loss of one says nothing about that.
+  const active = new Set(others.map(([, reports]) => reports[0]!.report.active).filter(namesServer));
   const name = core.regions.options === null ? "" : ours![0];
   const own = merged(name, ours![1], false, active, lasted);
   const reported = others

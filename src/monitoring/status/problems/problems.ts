@@ -62,6 +62,8 @@ export function problemsOfServer(source: ProblemSource): Problem[] {
 }
 
 export function problemsOf(core: AnyCore): Problem[] {
+  // A server that is stopping has closed its connections on purpose. Its peers report it if it stays away.
+  if (core.isStopped) return [];
   const found = core.isTunnel ? OF_TUNNEL.map((check) => check(core)) : OF_ROUTER.map((check) => check(core));
   return found.flatMap((each) => Array.from(each, withRemedy));
 }
