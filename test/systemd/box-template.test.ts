@@ -86,21 +86,15 @@ async function allAreHealthy(): Promise<void> {
   for (const { host, letter } of BOXES) await prints(host, `isthmus status --box ${letter}`, /^no problems/);
 }
 
-/** A box that is still connecting. As in `bun run lab quiet`, it is asked once it is ready. */
-let starting: (typeof BOXES)[number] | null = null;
-
 /** Asks the boxes for their problems during the changes, and returns those. A stopped box does not answer. */
 async function problemsDuring(changes: () => Promise<void>): Promise<string[]> {
   const problems = new Set<string>();
   const answered = new Set<string>();
   let isOver = false;
-  const asking = BOXES.map(async (box) => {
-    const { host, letter } = box;
+  const asking = BOXES.map(async ({ host, letter }) => {
     const command = `curl -sf http://127.0.0.1:${letter === "a" ? 8222 : 8232}/statusz`;
     while (!isOver) {
-      const wasStarting = box === starting;
-      const answer = await at(host, command).catch(() => null);
-      const said = wasStarting || box === starting ? null : answer;
+      const said = await at(host, command).catch(() => null);
       if (said !== null) answered.add(host + letter);
       for (const problem of said === null ? [] : (JSON.parse(said) as { problems: object[] }).problems)
         problems.add(`${host} ${letter}: ${JSON.stringify(problem)}`);
@@ -175,9 +169,7 @@ describeUnless(whyNoFleet, "gateway boxes from the template isthmus@:", () => {
         const follow = (commands: string) => at(box.host, box.letter === "a" ? commands : forBoxB(commands));
         await at(box.host, "dpkg --install isthmus_*.deb");
         await follow(DRAIN);
-        starting = box;
         await follow(RESTART);
-        starting = null;
         await edgeWorks();
       }
       await at("west", "systemctl restart edge");

@@ -1,14 +1,13 @@
 // Asks the servers of one deployment for their status while an operator works on them, and counts the alarms.
 
 import type { Member } from "../../member.ts";
-import type { ServerProcess } from "../../process.ts";
 
 const PAUSE_MILLIS = 5_000;
 
 export interface Setup {
   readonly servers: readonly Member[];
-  /** By name: what the operator does to each server in turn, in each round. "upgrade" and "drain"
-   *  restart it. */
+  /** By name: what the operator does to each server in turn, in each round. "upgrade" restarts it, and so
+   *  does "drain", during which the server is still asked, but need not answer. */
   readonly steps: Readonly<Record<string, (server: Member, round: number) => unknown>>;
   /** By the name of a step: the servers to which it applies, if those are not `servers`. */
   readonly targets?: Readonly<Record<string, readonly Member[]>>;
@@ -29,8 +28,7 @@ export class Watch {
   #step = "at rest";
   /** The server that is being restarted. It is not asked until it is ready; the others are. */
   #restarting: Member | null = null;
-  /** The server that is being drained, and its old process, which is asked until it ends. */
-  #draining: { readonly server: Member; readonly process: ServerProcess } | null = null;
+  #draining: Member | null = null;
   #isOver = false;
 
   constructor(
@@ -71,7 +69,7 @@ export class Watch {
       for (const server of this.setup.targets?.[step] ?? this.setup.servers) {
         this.#step = `${step} of ${server.name}`;
         if (step === "upgrade") this.#restarting = server;
-        if (step === "drain") this.#draining = { server, process: server.process };
+        if (step === "drain") this.#draining = server;
         await act(server, round);
         this.#restarting = this.#draining = null;
         count(this.#steps, step);
@@ -86,19 +84,14 @@ export class Watch {
   }
 
   async #ask(server: Member): Promise<void> {
-    if (this.#isRestarting(server)) return;
+    if (server === this.#restarting) return;
     const shown = await this.setup.ask(server).catch((error: Error) => error);
-    if (this.#isRestarting(server)) return;
-    if (shown instanceof Error && server === this.#draining?.server) return;
+    if (server === this.#restarting) return;
+    if (shown instanceof Error && server === this.#draining) return;
     if (shown instanceof Error) return this.#fail(server, { kind: "no answer", reason: shown.message });
     this.#answers++;
     for (const { kind } of shown.notices ?? []) count(this.#notices, kind);
     for (const alarm of shown.alarms) this.#fail(server, alarm);
-  }
-
-  #isRestarting(server: Member): boolean {
-    const draining = this.#draining;
-    return server === this.#restarting || (server === draining?.server && !draining.process.running);
   }
 
   #fail({ name }: Member, alarm: Finding & { reason?: string }): void {
