@@ -34,3 +34,9 @@ export const gatewayOf = (cluster: string): string => cluster.replace(/\([^(]*\)
 export function configuredFor<T>(byName: ReadonlyMap<string, T>, gateway: string): T | undefined {
   return byName.get(gateway) ?? byName.get(regionOf(gateway));
 }
+
+/** A sidecar logs in and out as its role changes, and reports its own connections. A nats-server without a
+ *  cluster gives its own name as the cluster's, and that may end in parentheses too. */
+export function isSidecarLogin(cluster: string, serverName: string): boolean {
+  return cluster !== serverName && gatewayOf(cluster) !== cluster;
+}

@@ -2,7 +2,7 @@
 // connection and the inbound connections; a leaf node link is a single connection. Whether a region is
 // connected comes from /statusz, because the region may be connected to another server of our cluster.
 
-import { gatewayOf, namesServer, regionOf } from "../../lib/region-name.ts";
+import { isSidecarLogin, namesServer, regionOf } from "../../lib/region-name.ts";
 import { many, millisOf, sentText, timeOf } from "./format.ts";
 import type { GatewayEntry, Gatewayz, OutboundGateway, Sent, TunneledConnection } from "./shapes/gatewayz.ts";
 import type { Leaf, LeafRemoteInfo, Leafz } from "./shapes/leafz.ts";
@@ -119,7 +119,7 @@ export function isAccepted({ key }: Pick<LinkSummary, "key">): boolean {
 /** Whether /statusz counts the peer as an edge server. It leaves out sidecars, which log in and out as their
  *  roles change. */
 export function isEdge(link: LinkSummary): boolean {
-  return isAccepted(link) && gatewayOf(link.cluster) === link.cluster;
+  return isAccepted(link) && !isSidecarLogin(link.cluster, link.name);
 }
 
 /** Returns the connected link with the most messages; null if none is connected. */

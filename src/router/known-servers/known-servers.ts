@@ -5,7 +5,7 @@
 import { urlKey } from "../../connection/gateway/options.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { NameTable } from "../../lib/intern.ts";
-import { gatewayOf, namesServer, regionOf } from "../../lib/region-name.ts";
+import { isSidecarLogin, namesServer, regionOf } from "../../lib/region-name.ts";
 import { authority } from "../../lib/system-error.ts";
 import type { LeafConnect } from "../../protocol/leaf-documents.ts";
 import { type PeerChanges, peerText } from "../../protocol/route-peers.ts";
@@ -215,12 +215,6 @@ export class KnownServers {
     ];
     return regions[0] ?? null;
   }
-}
-
-/** A sidecar logs in and out as its role changes, and reports its own connections. A nats-server without a
- *  cluster gives its own name as the cluster's, and that may end in parentheses too. */
-function isSidecarLogin(cluster: string, serverName: string): boolean {
-  return cluster !== serverName && gatewayOf(cluster) !== cluster;
 }
 
 function sidecarState({ name, urls, session, outage }: GatewayRemote): ServerState {

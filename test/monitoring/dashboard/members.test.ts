@@ -69,3 +69,8 @@ test("a box without edges of its own says where they are", () => {
 test("a group is degraded if some of its members are missing, and down if all are", () => {
   expect([shareState(3, 3), shareState(2, 3), shareState(0, 3)]).toEqual(["up", "degraded", "down"]);
 });
+
+test("an edge whose name ends in parentheses is not mistaken for a sidecar", () => {
+  const { connected } = edgeMembersOf({ connected: 1, absent: 0, absent_servers: [] }, leafs("shop(7)"), NOW);
+  expect(connected).toMatchObject({ named: [{ name: "shop(7)" }], rest: "" });
+});
