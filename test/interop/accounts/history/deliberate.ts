@@ -3,7 +3,7 @@
 
 import { hasExpired } from "./credentials.ts";
 import type { History, Place, Step, Version } from "./plan.ts";
-import { type Facts, OUTDATED } from "./system.ts";
+import { ACCOUNT_FULL, type Facts, OUTDATED } from "./system.ts";
 
 export interface Difference {
   readonly key: string;
@@ -115,10 +115,12 @@ export const DELIBERATE: readonly Deliberate[] = [
   {
     // The spoke's own login in A causes a lookup, and nats-server uses the JWT although it has a tombstone.
     title: CATCHES_UP,
-    explains: ({ key, theirs, history, state }) => {
+    explains: ({ key, ours, theirs, history, state }) => {
       const login = /^login of \w+ A\/\w+ at (\w+)$/.exec(key);
       const isInUse =
-        login === null ? key === "accounts of the spoke" && theirs.includes("<A>") : theirs === "in";
+        login === null
+          ? key === "accounts of the spoke" && theirs.includes("<A>")
+          : theirs === "in" || (theirs === ACCOUNT_FULL && ours === "Authorization Violation");
       const file = "file <A>.jwt";
       const at = login?.[1] ?? "remote";
       return (

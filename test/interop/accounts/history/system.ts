@@ -46,7 +46,7 @@ const FAILED_DIAL = /Unable to lookup account|Leafnode Error/g;
  *  The error may overtake the answer to the login, and the connection closes a little later. */
 const NO_SUBSCRIPTIONS = "maximum subscriptions exceeded";
 
-const ACCOUNT_FULL = "maximum account active connections exceeded";
+export const ACCOUNT_FULL = "maximum account active connections exceeded";
 const ACCOUNT_EXPIRED = "Account Authentication Expired";
 
 export class System {
