@@ -10,6 +10,7 @@ import type { Stored } from "../../access/jwt/resolver-store.ts";
 import { Trust } from "../../access/jwt/trust.ts";
 import { connectionLimits, defaultPermissions } from "../../access/jwt/user-login.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
+import { Kind } from "../../connection/session/kind.ts";
 import { FairShare } from "../../connection/session/source-limits.ts";
 import { dateOf, type Millis, NEVER, timeOfDate } from "../../lib/clock.ts";
 import { FETCHES_MAX, WAITING_LOGINS_MAX } from "../../lib/limits.ts";
@@ -484,12 +485,14 @@ export class Operator {
     if (member.identity === null) return;
     const { user } = member.identity;
     const refusal = this.#trust.review(user, claims, this.#nowSeconds());
+    const permissions = user.usesDefaults ? defaultPermissions(claims) : null;
     if (refusal !== null) {
       this.core.world.log.warn(`${member.name} - ${refusal.text}`);
+      // As in nats-server, a client first learns which subscriptions the new default permissions deny.
+      if (member.kind !== Kind.Leaf) member.changePermissions(null, permissions);
       const [reason, answer] = ENDINGS[refusal.code] ?? ["Authentication Failure", null];
       return member.close(reason, answer);
     }
-    const permissions = user.usesDefaults ? defaultPermissions(claims) : null;
     member.changePermissions(connectionLimits(user, claims), permissions);
   }
 

@@ -477,6 +477,19 @@ describe("an updated account JWT", () => {
     expect(other.received()).toEqual(["MSG b 2 2", "hi"]);
   });
 
+  test("reports the subscriptions that it denies before it closes a revoked client", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const peer = comes(server, bob);
+    peer.send("SUB b 2");
+    const revocations = { "*": NOW + 60 };
+    update(server, await renewed(red, { default_permissions: { sub: { deny: ["b"] } }, revocations }));
+    expect(errorsOf(peer)).toEqual([
+      `-ERR 'Permissions Violation for Subscription to "b" (sid "2")'`,
+      "-ERR 'User Authentication Revoked'",
+    ]);
+  });
+
   test("checks very many subscriptions in slices, and delivers nothing that is denied meanwhile", async () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([red]);
