@@ -139,9 +139,11 @@ function leafOptions(
   // Unlike nats-server, always log in with a cluster name. Without one, the next hub after a failover would
   // send back the interest that the previous hub still holds, which looks like a loop.
   const login = gateway === null ? self.cluster || self.serverName : loginCluster(gateway.name, tag);
+  const empty = [...configuration.accounts.defaultDomains].filter(([, domain]) => domain === "");
+  const emptyDomainAccounts = new Set(empty.map(([account]) => account));
   return {
     ...options,
-    identity: { ...self, loginCluster: login },
+    identity: { ...self, loginCluster: login, emptyDomainAccounts },
     listen: leafListenOptions(configuration),
     remotes: credentials.remotes,
   };

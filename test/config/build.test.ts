@@ -48,6 +48,7 @@ test("an empty file opens only a client listener on loopback", () => {
       users: [],
       hasSingleUser: false,
       bounds: new Map(),
+      defaultDomains: new Map(),
       webSocketNoAuthUser: null,
       mapsCertificates: false,
       webSocketMapsCertificates: false,

@@ -13,12 +13,20 @@ describe("keys", () => {
     ["websockets: {}", ["isthmus.yaml:1:1 websockets: unknown key; did you mean websocket?"]],
     [
       "mqtt: {port: 1883}",
-      ["isthmus.yaml:1:1 mqtt: not supported yet: MQTT; keep MQTT on a nats-server behind this server"],
+      [
+        "isthmus.yaml:1:1 mqtt: not supported yet: MQTT; keep it on a nats-server, either behind a gateway box (docs/how-to/storage.md) or beside a sidecar (docs/tutorials/sidecar.md)",
+      ],
+    ],
+    [
+      "authorization: {auth_callout: {}}",
+      [
+        "isthmus.yaml:1:17 authorization.auth_callout: not supported yet: auth callout; keep it on a nats-server, either behind a gateway box (docs/how-to/storage.md) or beside a sidecar (docs/tutorials/sidecar.md)",
+      ],
     ],
     [
       "jetstream: true",
       [
-        "isthmus.yaml:1:1 jetstream: not supported yet: JetStream; keep JetStream on the nats-servers behind this server, or add enabled: false to only name their domain",
+        "isthmus.yaml:1:1 jetstream: not supported yet: JetStream; keep it on a nats-server, either behind a gateway box (docs/how-to/storage.md) or beside a sidecar (docs/tutorials/sidecar.md). To only name a domain, add enabled: false",
       ],
     ],
     [

@@ -239,7 +239,7 @@ describe("settings that cannot be imported", () => {
       "# streams\njetstream: enabled\nport: 4222\ncluster {\n  name: A\n  write_timeout: close\n}\nprot: 1\n";
     const { yaml, notes, isUsable } = imported(text);
     expect(notes).toEqual([
-      "nats.conf:2:1 jetstream: not supported yet: JetStream; keep JetStream on the nats-servers behind this server, or add enabled: false to only name their domain",
+      "nats.conf:2:1 jetstream: not supported yet: JetStream; keep it on a nats-server, either behind a gateway box (docs/how-to/storage.md) or beside a sidecar (docs/tutorials/sidecar.md). To only name a domain, add enabled: false",
       "nats.conf:6:3 cluster.write_timeout: not supported yet: other behaviour on slow writes",
       "nats.conf:8:1 prot: unknown key; did you mean port?",
     ]);

@@ -81,7 +81,7 @@ describe("keys of leaf nodes", () => {
     [
       "jetstream: true",
       [
-        "1 leafnodes.jetstream: not supported yet: JetStream; keep JetStream on the nats-servers behind this server",
+        "1 leafnodes.jetstream: not supported yet: JetStream; keep it on a nats-server, either behind a gateway box (docs/how-to/storage.md) or beside a sidecar (docs/tutorials/sidecar.md)",
       ],
     ],
     [

@@ -154,6 +154,7 @@ const TUNNEL: Block = {
 /** Other configurations to start from, by the key or the beginning of its path. */
 const BEGINNINGS: readonly (readonly [string, Block])[] = [
   ["jetstream.enabled", BARE],
+  ["default_js_domain", { ...BARE, default_js_domain: { $G: "one" } }],
   ["jetstream.domain", { ...BARE, jetstream: { enabled: false, domain: "one" } }],
   ["cluster.name", { ...BARE, cluster: { name: "A" } }],
   ["cluster.host", { ...BARE, cluster: { name: "A", host: "127.0.0.1", port: -1 } }],
@@ -328,6 +329,7 @@ const ENDS: readonly (readonly [string, Value])[] = [
   ["system_account", "TWO"],
   ["jetstream.enabled", false],
   ["jetstream.domain", "two"],
+  ["default_js_domain", { $G: "two" }],
   ["connect_retries", 7],
   ["interest_only_threshold", 7],
   ["proxy.url", "http://127.0.0.1:7"],

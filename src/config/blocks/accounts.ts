@@ -4,7 +4,16 @@ import type { AccountBounds } from "../../access/accounts/login.ts";
 import type { AccountsOptions, UserOptions } from "../../router/auth/options.ts";
 import type { Parsed } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
-import { count, duration, name, PROXY_REQUIRED, secret, size, text } from "../schema/kinds.ts";
+import {
+  count,
+  duration,
+  name,
+  ON_NATS_SERVER,
+  PROXY_REQUIRED,
+  secret,
+  size,
+  text,
+} from "../schema/kinds.ts";
 import {
   block,
   choice,
@@ -40,7 +49,7 @@ import {
   writtenUsers,
 } from "./users.ts";
 
-const CALLOUT = { what: "auth callout" };
+const CALLOUT = { what: "auth callout", advice: ON_NATS_SERVER };
 
 export const UNSUPPORTED_AUTHORIZATION: UnsupportedKeys = {
   auth_callout: CALLOUT,
@@ -251,6 +260,7 @@ export function buildAccounts(settings: Settings, operator: OperatorConfiguratio
     users: buildUsers(settings),
     hasSingleUser: settings.authorization?.user !== undefined,
     bounds: buildBounds(settings),
+    defaultDomains: new Map(Object.entries(settings.default_js_domain ?? {})),
     token: token ?? null,
     noAuthUser: settings.no_auth_user ?? null,
     admitsGuests: operator === null && admitsGuests(settings),

@@ -53,6 +53,7 @@ const OTHER_ROLES = [
   "no_auth_user",
   "mappings",
   "jetstream",
+  "default_js_domain",
   "operator",
   "resolver",
 ] as const;

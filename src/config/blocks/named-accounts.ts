@@ -1,5 +1,6 @@
-// Checks the accounts that rules, weights and traffic classes name. Such a setting has no effect if no
-// message carries that name, and an account that a region's `accounts` lacks does not cross at all.
+// Checks the accounts that rules, weights, traffic classes and default domains name. Such a setting has no
+// effect if no message carries that name, and an account that a region's `accounts` lacks does not cross at
+// all.
 
 import { isPublicKey } from "../../access/jwt/nkey.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
@@ -53,7 +54,7 @@ interface NamedAccount {
   readonly on: "onKey" | "onValue";
 }
 
-function namedAccounts({ gateway }: Settings): NamedAccount[] {
+function namedAccounts({ gateway, default_js_domain: defaultDomains }: Settings): NamedAccount[] {
   const ofTable = (table: object | undefined, path: Path): NamedAccount[] =>
     Object.keys(table ?? {}).map((account) => ({ account, path: [...path, account], on: "onKey" }));
   const ofList = (list: readonly string[] | undefined, path: Path): NamedAccount[] =>
@@ -68,6 +69,7 @@ function namedAccounts({ gateway }: Settings): NamedAccount[] {
     ),
   ];
   return [
+    ...ofTable(defaultDomains, ["default_js_domain"]),
     ...ofLink(gateway?.link, ["gateway", "link"]),
     ...(gateway?.gateways ?? []).flatMap((entry, at) => [
       ...ofTable(entry.accounts, ["gateway", "gateways", at, "accounts"]),

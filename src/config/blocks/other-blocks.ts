@@ -28,6 +28,7 @@ export type OtherBlocks = ServerDefaults &
     }>;
     cluster: HostAndPort;
     jetstream: Optional<{ domain: string }>;
+    default_js_domain: Record<string, string>;
     gateway: Optional<{ name: string; tunnel: { readonly system_account: string } }>;
     leafnodes: Optional<{ tls: MappingTls; authorization: LeafLogins; remotes: readonly Hub[] }>;
     websocket: HostAndPort & Optional<{ tls: MappingTls; no_auth_user: string }>;

@@ -3,7 +3,7 @@
 
 import { bytesOf } from "../../lib/bytes.ts";
 import { collides, covers } from "../../protocol/subject/match.ts";
-import { withJetStream } from "../../router/routing/imports/jetstream.ts";
+import { withDefaultDomain, withJetStream } from "../../router/routing/imports/jetstream.ts";
 import {
   type DestinationOptions,
   type ImportOptions,
@@ -216,7 +216,12 @@ export function buildTraffic(settings: TrafficSettings): ImportOptions[] {
   const written = writtenTraffic(settings);
   const exportsOf = new Map(written.map(({ account, exports }) => [account, exports]));
   const server = { systemAccount: settings.system_account, domain: settings.jetstream?.domain ?? "" };
-  return written
+  const defaultDomains = new Map(Object.entries(settings.default_js_domain ?? {}));
+  // An account needs no block of its own to have a default domain.
+  const bare = [...defaultDomains.keys()]
+    .filter((account) => !exportsOf.has(account))
+    .map((account) => ({ account, imports: [], mappings: {} as MappingsSettings, jetStream: false }));
+  return [...written, ...bare]
     .map(({ account, imports, mappings, jetStream }) => {
       const own = {
         account,
@@ -227,7 +232,8 @@ export function buildTraffic(settings: TrafficSettings): ImportOptions[] {
           destinations: destinationsOf(to),
         })),
       };
-      return withJetStream(own, { ...server, isEnabled: jetStream });
+      const options = withJetStream(own, { ...server, isEnabled: jetStream });
+      return withDefaultDomain(options, defaultDomains.get(account));
     })
     .filter(({ streams, services, mappings }) => streams.length + services.length + mappings.length > 0);
 }

@@ -1,7 +1,7 @@
 // Lists nats-server's top-level keys that Isthmus refuses or ignores. Source: nats-server 2.15,
 // server/opts.go.
 
-import { JETSTREAM, NO_STREAMS, OCSP, OFF, SLOW_WRITES } from "../schema/kinds.ts";
+import { JETSTREAM, NO_STREAMS, OCSP, OFF, ON_NATS_SERVER, SLOW_WRITES } from "../schema/kinds.ts";
 import { ignored, type UnsupportedKeys } from "../schema/schema.ts";
 
 const SYSLOG = { what: "syslog", advice: "log to standard error and let the service manager collect it" };
@@ -13,9 +13,8 @@ const PROFILER = ignored("Isthmus does not have Go's profiler");
 
 export const OTHER_KEYS: UnsupportedKeys = {
   ocsp: OCSP,
-  mqtt: { what: "MQTT", advice: "keep MQTT on a nats-server behind this server" },
-  jetstream: { ...JETSTREAM, advice: `${JETSTREAM.advice}, or add enabled: false to only name their domain` },
-  default_js_domain: JETSTREAM,
+  mqtt: { what: "MQTT", advice: ON_NATS_SERVER },
+  jetstream: { ...JETSTREAM, advice: `${ON_NATS_SERVER}. To only name a domain, add enabled: false` },
   no_system_account: { what: "disabling the system account", off: OFF },
   no_system: { what: "disabling the system account", off: OFF },
   no_sys_acc: { what: "disabling the system account", off: OFF },

@@ -3,6 +3,7 @@
 import { createHash } from "node:crypto";
 import { FIRST_PAIR } from "../../lib/pair-name.ts";
 import { build, type Configuration, checkRules, SETTINGS, type Settings } from "../blocks/config.ts";
+import { checkDefaultDomains } from "../blocks/jetstream.ts";
 import { checkNamedAccounts } from "../blocks/named-accounts.ts";
 import { checkOperator } from "../blocks/operator.ts";
 import { checkPairs } from "../blocks/pairs.ts";
@@ -88,6 +89,7 @@ export function readWritten(
   checkMore?.(settings, locations);
   const operator = checkOperator(settings, locations, readFile);
   checkNamedAccounts(settings, operator, locations);
+  checkDefaultDomains(settings, operator?.trust.systemAccount ?? settings.system_account, locations);
   for (const { path, file } of namedFiles(settings)) {
     const problem = source.unreadable?.(file) ?? null;
     if (problem !== null) locations.onValue(path, problem);

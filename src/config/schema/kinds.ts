@@ -173,9 +173,13 @@ export const CERT_STORE = { what: "the Windows certificate store" };
 
 export const OCSP = { what: "OCSP", off: OFF };
 
+/** The advice for the features that need a nats-server. */
+export const ON_NATS_SERVER =
+  "keep it on a nats-server, either behind a gateway box (docs/how-to/storage.md) or beside a sidecar (docs/tutorials/sidecar.md)";
+
 export const JETSTREAM = {
   what: "JetStream",
-  advice: "keep JetStream on the nats-servers behind this server",
+  advice: ON_NATS_SERVER,
   off: [false, "disabled", "disable"],
 };
 

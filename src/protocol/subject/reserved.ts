@@ -164,12 +164,12 @@ const SYSTEM = bytesOf("$SYS.");
 /** Subjects that the servers of one JetStream cluster use among themselves, for Raft votes and logs, account
  *  usage, stream states and assignment results. Source: raft.go, jetstream_cluster.go of nats-server. */
 const RAFT = bytesOf("$NRG.");
-const CLUSTER_OWN = ["$NRG.", "$JSC.", "$SYS.JSC."];
+const CLUSTER_OWN = ["$NRG.", "$JSC.", "$SYS.JSC."].map(bytesOf);
 /** Subjects that must stay within one JetStream domain: API requests without a domain, and key-value stores.
  *  `$OBJ.` is listed only because nats-server denies it too. Object stores really use `$O.`, which must reach
  *  other domains; see jetstream-name.ts. */
-const DOMAIN_OWN = ["$JS.API.", "$KV.", "$OBJ."];
-const JETSTREAM_OWN = [...CLUSTER_OWN, ...DOMAIN_OWN].map(bytesOf);
+const DOMAIN_OWN = ["$JS.API.", "$KV.", "$OBJ."].map(bytesOf);
+const JETSTREAM_OWN = [...CLUSTER_OWN, ...DOMAIN_OWN];
 /** Replies to mirrors and sources. Unlike other `$JSC.` subjects they may cross a leaf node connection,
  *  because the stream being copied may be in another domain. Source: infoReplySubject of nats-server. */
 const STREAM_REPLY = bytesOf("$JSC.R.");
@@ -200,6 +200,11 @@ export function isServersOwn(buf: Uint8Array, from: number, to: number, isForHub
 export function isJetStreamOwn(buf: Uint8Array, from: number, to: number): boolean {
   if (buf[from] !== DOLLAR || isStreamReply(buf, from, to)) return false;
   return JETSTREAM_OWN.some((prefix) => startsWith(buf, from, to, prefix));
+}
+
+/** Reports whether the subject is one that JetStream's clients use if they name no domain. */
+export function isDomainOwn(buf: Uint8Array, from: number, to: number): boolean {
+  return DOMAIN_OWN.some((prefix) => startsWith(buf, from, to, prefix));
 }
 
 /** @hot Reports whether the subject is that of a server's statistics: `$SYS.SERVER.<id>.STATSZ`. */

@@ -35,6 +35,8 @@ export interface AccountsOptions {
   readonly hasSingleUser?: boolean;
   /** Limits of configured accounts, for those that have any. */
   readonly bounds?: ReadonlyMap<string, AccountBounds>;
+  /** The JetStream domain for requests that name none, for the accounts in `default_js_domain`. */
+  readonly defaultDomains?: ReadonlyMap<string, string>;
   /** The token that logs in to the global account; null without one. */
   readonly token: string | null;
   /** The user that is assigned to clients without credentials. If it is null, they are refused, unless no

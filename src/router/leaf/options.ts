@@ -18,6 +18,8 @@ export interface LeafIdentity {
   readonly loginCluster?: string;
   /** The JetStream domain. It is absent if the server has none. */
   readonly domain?: string | undefined;
+  /** The accounts for which `default_js_domain` is "". */
+  readonly emptyDomainAccounts?: ReadonlySet<string>;
   readonly maxPayload: number;
 }
 

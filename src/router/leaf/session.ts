@@ -20,6 +20,7 @@ import { Op } from "../../protocol/op.ts";
 import {
   afterPrefixes,
   isAccountPing,
+  isDomainOwn,
   isJetStreamOwn,
   isLoopSubject,
   isServersOwn,
@@ -239,13 +240,17 @@ export abstract class LeafSession extends CompressibleSession {
    * accounts of two servers in the same domain, because they then share one JetStream. Source: rewrites.md
    * §8.
    *
+   * An empty `default_js_domain` lets an account's requests cross, and no JetStream is shared then.
+   *
    * A sidecar also keeps the statistics of servers in their region. A new cluster without a domain would
    * otherwise wait for the votes of all servers whose statistics it receives. Source: trackedJetStreamServers
    * of nats-server.
    */
   staysInDomain(buf: Uint8Array, from: number, to: number): boolean {
     if (!isJetStreamOwn(buf, from, to)) return isStatistics(buf, from, to) && this.isSidecarLink;
-    return this.peer.domain !== this.own.domain || !this.core.isSystem(this.account);
+    const { domain, emptyDomainAccounts: empty } = this.own;
+    if (this.core.isSystem(this.account)) return this.peer.domain !== domain || (empty?.size ?? 0) > 0;
+    return !(empty?.has(this.core.accounts.text(this.account)) && isDomainOwn(buf, from, to));
   }
 
   protected mayReceive(buf: Uint8Array, from: number, to: number): boolean {

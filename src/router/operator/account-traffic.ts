@@ -9,7 +9,7 @@ import { coverIndex, covers, isPattern, isSubject } from "../../access/jwt/subje
 import type { Trust } from "../../access/jwt/trust.ts";
 import { ACCOUNT_HASH } from "../../protocol/subject/placeholder.ts";
 import { canRename } from "../routing/imports/imports.ts";
-import { type JetStreamAccess, withJetStream } from "../routing/imports/jetstream.ts";
+import { type JetStreamAccess, withDefaultDomain, withJetStream } from "../routing/imports/jetstream.ts";
 import {
   type ImportOptions,
   type MappingOptions,
@@ -34,13 +34,14 @@ export interface AccountTraffic {
 }
 
 /** Returns the imports and mappings that are valid at `nowSeconds`. `claimsOf` must return null for an
- *  unknown account. */
+ *  unknown account. `defaultDomain` is the account's entry in `default_js_domain`. */
 export function trafficOf(
   claims: AccountClaims,
   claimsOf: (key: string) => AccountClaims | null,
   trust: Trust,
   nowSeconds: number,
   server: Omit<JetStreamAccess, "isEnabled">,
+  defaultDomain = "",
 ): AccountTraffic {
   const streams: StreamImportOptions[] = [];
   const services: ServiceImportOptions[] = [];
@@ -84,7 +85,9 @@ export function trafficOf(
     ({ memoryStorage, diskStorage }) => memoryStorage !== 0 || diskStorage !== 0,
   );
   const options = withJetStream({ account, streams, services, mappings }, { ...server, isEnabled });
-  return { options, until, refused };
+  if (isEnabled && defaultDomain !== "")
+    refused.push("default_js_domain has no effect, because the account's JWT enables JetStream");
+  return { options: isEnabled ? options : withDefaultDomain(options, defaultDomain), until, refused };
 }
 
 /** Names the settings in the JWT that have no effect on this server. The JWT is still accepted, because the

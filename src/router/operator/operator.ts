@@ -557,7 +557,9 @@ class AccountImports {
     const nowSeconds = Math.floor(dateOf(clock) / MILLIS_PER_SECOND);
     const { accounts, client } = this.core.options;
     const server = { systemAccount: accounts.systemAccount, domain: client.domain ?? "" };
-    const { options, until, refused } = trafficOf(claims, this.claimsOf, this.trust, nowSeconds, server);
+    const { claimsOf, trust } = this;
+    const defaultDomain = accounts.defaultDomains?.get(key);
+    const { options, until, refused } = trafficOf(claims, claimsOf, trust, nowSeconds, server, defaultDomain);
     for (const why of refused) if (!this.#logged.get(key)?.has(why)) log.warn(`Account ${key}: ${why}`);
     if (refused.length > 0) this.#logged.set(key, new Set(refused));
     else this.#logged.delete(key);

@@ -9,6 +9,11 @@ export const JETSTREAM_REQUESTS = "$JS.API.>";
 const API_SUBJECTS = ["INFO", "STREAM.>", "CONSUMER.>", "DIRECT.>", "META.>", "SERVER.>", "ACCOUNT.>"];
 /** The subjects below `$JS.<domain>.API.` that only lose this prefix. */
 const STORE_SUBJECTS = ["$KV.>", "$OBJ.>"];
+/** Each subject below `$JS.<domain>.API.`, and the same subject without a domain. */
+const DOMAIN_SUBJECTS = [
+  ...API_SUBJECTS.map((subject) => [subject, `$JS.API.${subject}`] as const),
+  ...STORE_SUBJECTS.map((subject) => [subject, subject] as const),
+];
 
 export interface JetStreamAccess {
   /** Whether the account may use JetStream. */
@@ -39,10 +44,17 @@ export function withJetStream(
     thresholdMillis: THRESHOLD_MILLIS,
     share: true,
   } as const;
-  return withDomain(isImported ? options : { ...options, services: [...services, api] }, domain, [
-    ...API_SUBJECTS.map((subject) => [subject, `$JS.API.${subject}`] as const),
-    ...STORE_SUBJECTS.map((subject) => [subject, subject] as const),
-  ]);
+  const importing = isImported ? options : { ...options, services: [...services, api] };
+  return withDomain(importing, domain, DOMAIN_SUBJECTS);
+}
+
+/** Adds the mappings of `default_js_domain`, which insert a domain into the subjects that have none. As in
+ *  nats-server, they replace the account's own mappings of the same subjects. */
+export function withDefaultDomain(options: ImportOptions, domain = ""): ImportOptions {
+  if (domain === "") return options;
+  const added = DOMAIN_SUBJECTS.map(([subject, source]) => mapping(source, `$JS.${domain}.API.${subject}`));
+  const bySource = new Map([...options.mappings, ...added].map((each) => [each.source, each]));
+  return { ...options, mappings: [...bySource.values()] };
 }
 
 /** Adds a mapping for each pair of a subject below `$JS.<domain>.API.` and its destination. */
@@ -53,12 +65,11 @@ function withDomain(
 ): ImportOptions {
   if (domain === "") return options;
   const added = pairs
-    .map(
-      ([subject, destination]): MappingOptions => ({
-        source: `$JS.${domain}.API.${subject}`,
-        destinations: [{ destination, weight: 100, cluster: null }],
-      }),
-    )
+    .map(([subject, destination]) => mapping(`$JS.${domain}.API.${subject}`, destination))
     .filter(({ source }) => !options.mappings.some((own) => own.source === source));
   return { ...options, mappings: [...options.mappings, ...added] };
+}
+
+function mapping(source: string, destination: string): MappingOptions {
+  return { source, destinations: [{ destination, weight: 100, cluster: null }] };
 }

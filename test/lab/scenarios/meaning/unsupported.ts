@@ -15,6 +15,7 @@ interface Unsupported {
 
 export const UNSUPPORTED: readonly Unsupported[] = [
   { title: "MQTT, OCSP, auth callout and latency tracking for services" },
+  { title: "`default_js_domain` stays in force" },
   { title: "Post-quantum keys (ML-DSA) and optional client certificates" },
   { title: "`max_connect_line` and `websocket.ping_interval`" },
   { title: "Renewing an operator's JWT needs a restart" },
