@@ -48,7 +48,13 @@ ping_interval: 30s
 max_pending: 8MB
 leafnodes: {listen: '127.0.0.1:-1', min_version: 2.10.0, isolate: true, compression: off}`;
   expect(options(text)).toEqual({
-    identity: { ...IDENTITY, cluster: "", loginCluster: "isthmus", maxPayload: 2_097_152 },
+    identity: {
+      ...IDENTITY,
+      cluster: "",
+      loginCluster: "isthmus",
+      emptyDomainAccounts: new Set(),
+      maxPayload: 2_097_152,
+    },
     limits: {
       pingMillis: 30_000,
       pingMax: 2,
