@@ -117,8 +117,8 @@ describeUnless(whyNoFleet, "the gateway box tutorial with Debian's nats-server:"
     await follow(rules!);
     await bootWith("isthmus", "gw-2.east");
     await follow(secondBox!);
-    const pingMillis = /`pingInterval: (\d+)`/.exec(PAGE)![1]!;
-    const program = [process.execPath, join(REPO_ROOT, "test/lab/systemd/box-requests.ts"), pingMillis];
+    const millis = /`pingInterval: (\d+)` and\s`timeout: (\d+)`/.exec(PAGE)!.slice(1);
+    const program = [process.execPath, join(REPO_ROOT, "test/lab/systemd/box-requests.ts"), ...millis];
     requests = await machines.start("requests", [...machines.onLan, ...program], /sending/);
     await isHealthy();
   });
