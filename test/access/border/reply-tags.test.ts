@@ -141,6 +141,15 @@ describe("the response to our request", () => {
   });
 });
 
+test("a delivery's reply is checked without the subject behind its @, in both formats", () => {
+  const list = rule(["public.>", "$JS.ACK.S.C.*.*.*.*.*", "$JS.ACK.*.*.S.C.*.*.*.*.>"]);
+  const { hub, fromB } = border({ in: list, out: list });
+  const allowed = [ACK, "$JS.ACK.b.hash.S.C.1.2.3.4.5"];
+  const lines = (ack: string, verb: string) => repeated(`${verb} public.push ${ack}@public.a.b`);
+  for (const ack of [...allowed, "$JS.ACK.OURS.worker.S.C.3.4.5"]) fromB.send(...lines(ack, "RMSG $G"));
+  expect(messages(hub)).toEqual(allowed.flatMap((ack) => lines(ack, "LMSG")).map((line) => line.trim()));
+});
+
 test.each([PUBLIC, { in: PUBLIC.in }])(
   "a reply makes no responder publish outside the import list",
   (rules) => {

@@ -94,13 +94,17 @@ export class Border {
  *
  *  A stored message that one of our clients requested may also keep its `$JS.ACK.` reply, because clients
  *  read the message's metadata from it. This requires that the rules let the acknowledgement out to the
- *  region. */
+ *  region.
+ *
+ *  The rules apply to the reply without its `@subject`, which the responder never sees. The tokens of that
+ *  subject could otherwise make a v1 acknowledgement long enough to match another stream's entry for v2. */
 function mayStay({ buf, replyFrom, replyTo }: Frame, rules: SubjectRules, isResponse: boolean): boolean {
-  if (replyTo === replyFrom || rules.passes(buf, replyFrom, replyTo)) return true;
+  if (replyTo === replyFrom) return true;
   const from = afterPrefixes(buf, replyFrom, replyTo);
-  if (!isResponse || !isJetStreamAck(buf, from, replyTo)) return false;
   const at = ackSubjectAt(buf, from, replyTo);
-  return rules.opposite.passes(buf, from, at < 0 ? replyTo : at);
+  const to = at < 0 ? replyTo : at;
+  if (rules.passes(buf, from, to)) return true;
+  return isResponse && isJetStreamAck(buf, from, to) && rules.opposite.passes(buf, from, to);
 }
 
 /** Prepares a message for a region with an allow list: removes a tag from its subject, and tags its reply if
