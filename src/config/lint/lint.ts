@@ -23,6 +23,7 @@ import {
   lintUnreachable,
   lintUnreadImports,
 } from "./links.ts";
+import { lintSubjectFormats } from "./subject-formats.ts";
 
 /** The check for each kind of danger. */
 const LINTS: Readonly<Record<Danger, (input: LintInput) => void>> = {
@@ -34,6 +35,7 @@ const LINTS: Readonly<Record<Danger, (input: LintInput) => void>> = {
   "wide-allow-list": lintAllowLists,
   "stored-messages": lintStoredMessages,
   "resolver-cut-off": lintCutOffResolver,
+  "subject-format": lintSubjectFormats,
   "own-cluster-unlisted": lintUnlistedSelf,
   oneself: lintSelfConnections,
   unreachable: lintUnreachable,

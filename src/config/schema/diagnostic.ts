@@ -37,6 +37,7 @@ export type Danger =
   | "shared-token"
   | "single-url"
   | "stored-messages"
+  | "subject-format"
   | "system-account"
   | "unknown-gateways"
   | "unproven-name"
