@@ -4,6 +4,7 @@
 
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { FLAGS_OF_RUN, withFlags } from "./feature-flags.ts";
 import { ServerProcess } from "./process.ts";
 import { executableOf, LAST_RELEASE, whyNoLastRelease } from "./tools/last-release.ts";
 import { findNatsServer, type NatsLine, REPO_ROOT, versionOf, whyMissing } from "./tools/nats-server.ts";
@@ -106,7 +107,7 @@ export class Member {
   }
 
   async write(): Promise<void> {
-    await Bun.write(this.file, this.#config);
+    await Bun.write(this.file, withFlags(this.#config, this.kind === "2.15" ? FLAGS_OF_RUN : []));
   }
 
   /** Rewrites the configuration file and makes the running process reload it. Returns the resulting log

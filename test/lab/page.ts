@@ -23,6 +23,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isMap, isSeq, parseDocument, type YAMLMap, type YAMLSeq } from "yaml";
+import { FLAGS_OF_RUN, withFlags } from "./feature-flags.ts";
 import { ISTHMUS_COMMAND } from "./member.ts";
 import { freePort, freePortForTwoPairs } from "./ports.ts";
 import { ServerProcess } from "./process.ts";
@@ -109,6 +110,8 @@ const READER = "";
 
 export class Stage {
   readonly dir = mkdtempSync(join(tmpdir(), "isthmus-page-"));
+  /** The feature flags that a nats-server gets, in addition to its file, when it next starts or reloads. */
+  featureFlags = FLAGS_OF_RUN;
   readonly #environment: Readonly<Record<string, string>>;
   readonly #ports = new Map<string, number>();
   readonly #sidecars: string[] = [];
@@ -286,8 +289,11 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
   #prepare(at: string): void {
     const folder = this.folderOf(at);
     mkdirSync(join(folder, HERE), { recursive: true });
-    for (const name of readdirSync(folder).filter((file) => /\.(?:yaml|conf)$/.test(file)))
-      writeFileSync(join(folder, HERE, name), this.#here(readFileSync(join(folder, name), "utf8"), at));
+    for (const name of readdirSync(folder).filter((file) => /\.(?:yaml|conf)$/.test(file))) {
+      const text = this.#here(readFileSync(join(folder, name), "utf8"), at);
+      const flags = name === "nats-server.conf" ? this.featureFlags : [];
+      writeFileSync(join(folder, HERE, name), withFlags(text, flags));
+    }
   }
 
   #environmentOf(at: string): Record<string, string> {

@@ -95,7 +95,8 @@ describeUnless(WHY_NOT, "tunnels", () => {
     const ofStream = rows.filter(({ stream, messages }) => stream === "JOBS" && messages === 50);
     expect(ofStream.map(({ direction, pattern }) => `${direction} ${pattern}`).sort()).toEqual([
       "inbound _INBOX.>",
-      "outbound $JS.ACK.JOBS.>",
+      // With js_ack_fc_v2, the domain and the account's hash come first.
+      expect.stringMatching(/^outbound \$JS\.ACK\.(_\.\w{8}\.)?JOBS\.>$/),
     ]);
   });
 

@@ -1,6 +1,7 @@
 // Turns the sites and rules of a plan into the configurations of servers and the logins of clients. Isthmus
 // and its control get the same keys, JWTs and credentials.
 
+import { createHash } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -50,6 +51,9 @@ export class Configuration {
       const disabled = site.domain && !site.store && { jetstream: { enabled: false, domain: site.domain } };
       // A server that dials a hub names its cluster by itself, and only the control makes a region dial.
       const named = this.plan.deployment === "sidecars" && site.store && { cluster: { name: site.name } };
+      const flags = site.featureFlags && {
+        feature_flags: Object.fromEntries(site.featureFlags.map((flag) => [flag, true])),
+      };
       const tags = (index: number) =>
         serversOf(site)[index] === site.store && { server_tags: PLACEMENT.tags };
       clusters.push({
@@ -59,7 +63,7 @@ export class Configuration {
         // JetStream would count the URLs of a configured gateway as voters, so west discovers the box.
         ...(site.gateway && { gateways: site.isTested ? [site.gateway] : [] }),
         ...(site.store && { jetstream: true, ...(site.domain && { domain: site.domain }) }),
-        top: (index) => ({ ...accounts, ...disabled, ...named, ...(site.store && tags(index)) }),
+        top: (index) => ({ ...accounts, ...disabled, ...named, ...flags, ...(site.store && tags(index)) }),
       });
     }
     return { clusters, links: this.plan.sites.flatMap((site) => this.#linksOf(site, tested)) };
@@ -125,7 +129,7 @@ export class Configuration {
     for (const name of ALL_ACCOUNTS) {
       const keys = name === SYSTEM_ACCOUNT ? operator.system : await operator.account(name);
       this.#keys.set(name, keys);
-      this.names.set(keys.id, `key-of-${name}`);
+      this.names.set(keys.id, `key-of-${name}`).set(hashOf(keys.id), `hash-of-${name}`);
       for (const user of USERS) {
         const { publish: pub, subscribe: sub, responses } = permissionsOf(this.plan.rules, name, user) ?? {};
         const resp = responses && { max: responses, ttl: 60e9 };
@@ -168,6 +172,13 @@ export class Configuration {
       this.#jwts.set(key, this.#operator!.renew(this.#keys.get(name)!, JSON.parse(claims)));
     return this.#jwts.get(key)!;
   }
+}
+
+/** The token that stands for an account in v2 subjects. Source: getHash in events.go of nats-server. */
+function hashOf(account: string): string {
+  const digits = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+  const bytes = createHash("sha256").update(account).digest().subarray(0, 8);
+  return Array.from(bytes, (byte) => digits[byte % digits.length]).join("");
 }
 
 function accountBlock(name: string, site: Site, rules: readonly Rule[]) {

@@ -1,6 +1,7 @@
 // The servers among which Isthmus runs, and how a seed varies them.
 
 import type { Draw } from "../../draw.ts";
+import { SUBJECT_FLAGS } from "../../feature-flags.ts";
 
 export const DEPLOYMENTS = ["box", "hub", "spoke", "cluster", "sidecars"] as const;
 export type Deployment = (typeof DEPLOYMENTS)[number];
@@ -29,6 +30,8 @@ export interface Site {
   /** Whether its accounts may use JetStream although the site has no store. */
   readonly allowsJetStream?: boolean;
   readonly hasOperator?: boolean;
+  /** The feature flags that are turned on at its servers. */
+  readonly featureFlags?: readonly string[];
 }
 
 /** Draws the sites of a deployment, in the order in which they start. */
@@ -77,6 +80,13 @@ export function drawSites(draw: Draw, deployment: Deployment): Site[] {
       return [region("east"), region("west"), sidecar("east", "west"), sidecar("west", "east")];
     }
   }
+}
+
+/** Turns on some of the flags that change subjects. Each JetStream has its own, as during an upgrade. */
+export function drawFeatureFlags(draw: Draw, sites: readonly Site[]): Site[] {
+  return sites.map((site) =>
+    site.store ? { ...site, featureFlags: SUBJECT_FLAGS.filter(() => draw.chance(50)) } : site,
+  );
 }
 
 /** The names of the servers that accept clients, which a sidecar does not. */

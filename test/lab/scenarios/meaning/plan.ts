@@ -7,6 +7,7 @@ import {
   ACCOUNTS,
   DEPLOYMENTS,
   type Deployment,
+  drawFeatureFlags,
   drawSites,
   type Site,
   SYSTEM_ACCOUNT,
@@ -125,7 +126,9 @@ export function planFor(seed: number): Plan {
   // The seed alone decides the deployment, so that a report needs to name nothing else.
   const deployment = DEPLOYMENTS[seed % DEPLOYMENTS.length]!;
   const draw = new Draw(seed);
-  const author = new StepAuthor(draw, drawSites(draw, deployment));
+  // The flags have a generator of their own, so that a new flag does not change the rest of a seed's plan.
+  const sites = drawFeatureFlags(new Draw(~seed >>> 0), drawSites(draw, deployment));
+  const author = new StepAuthor(draw, sites);
   const steps = draw
     .shuffled(combinationsFor(seed, deployment))
     .flatMap((combination, index) => author.step(combination, `s${index + 1}`) ?? []);
