@@ -15,9 +15,12 @@ export const Count = {
   Refused: 6,
   /** The refused messages with an invalid subject, reply or queue group. */
   Invalid: 7,
+  /** JetStream deliveries that did not cross a gateway connection, because two regions have their consumer's
+   *  name. They are not included in Dropped. */
+  NameClash: 8,
 } as const;
 
-const COUNT_LENGTH = 8;
+const COUNT_LENGTH = 9;
 
 export function makeCounters(): Float64Array {
   return new Float64Array(COUNT_LENGTH);

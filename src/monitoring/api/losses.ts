@@ -18,6 +18,7 @@ const CAUSE_TEXTS = {
   too_large: "messages were too large",
   invalid: "messages were invalid",
   over_budget: "a region exceeded its memory budget",
+  name_clash: "two regions have a consumer of the same name",
   slow_consumer: "a client read too slowly",
   refused_interest: "the cluster refused subscriptions",
   no_link: "the link was down",

@@ -112,7 +112,11 @@ function scrapeDirection(
     link,
     out ? totals.counters[Count.OutBytes]! : totals.counters[Count.InBytes]!,
   );
-  const drops = { ...totals.losses.byCause(), line_too_long: totals.counters[Count.TooLarge]! };
+  const drops = {
+    ...totals.losses.byCause(),
+    line_too_long: totals.counters[Count.TooLarge]!,
+    name_clash: totals.counters[Count.NameClash]!,
+  };
   for (const [cause, messages] of Object.entries(drops)) {
     scrape.add("isthmus_gateway_dropped_messages_total", withLabels(link, { cause }), messages);
   }

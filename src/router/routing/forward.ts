@@ -137,7 +137,7 @@ export class Forwarder {
     this.host.meter?.count(crossing, from.gateway, account, frame, 1);
     if (!isAccepted) from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
     if (isDenied) return;
-    if (this.host.clashes.stopsReply(entered, from.gateway)) return;
+    if (this.host.clashes.dropsDelivery(entered, from)) return;
     if (routingPrefixBytes(entered.buf, entered.subjectFrom, entered.subjectTo) > 0)
       return this.routeByPrefix(entered, Source.Gateway, null, now);
     // If a reply tag or routing prefix was removed from the subject, the sending region could not know the

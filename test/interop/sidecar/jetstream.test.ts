@@ -11,7 +11,9 @@ import {
 } from "@nats-io/jetstream";
 import { type NatsConnection, nanos } from "@nats-io/transport-node";
 import type { Problem } from "../../../src/monitoring/api/shapes/servers.ts";
-import { monitor } from "../../lab/monitoring/endpoints.ts";
+import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
+import { untilStatus } from "../../lab/monitoring/commands.ts";
+import { countedAt, metricsAt, monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { usePair } from "../../lab/scenarios/pair/suite.ts";
 import { testUnless } from "../../lab/skip.ts";
@@ -29,7 +31,9 @@ const JOBS = 10;
 const REGIONS = ["EAST", "WEST", "NORTH"] as const;
 type Region = (typeof REGIONS)[number];
 
-const domainOf = (region: string) => ({ jetstream: true, domain: region.toLowerCase() });
+const flagged = (js_ack_fc_v2: boolean) => ({ feature_flags: { js_ack_fc_v2 } });
+/** Consumers' names clash only without the flag. */
+const domainOf = (region: string) => ({ jetstream: true, domain: region.toLowerCase(), top: flagged(false) });
 
 describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
   const pair = usePair({
@@ -227,32 +231,107 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
   });
 });
 
-describeWith("two domains with js_ack_fc_v2", ["isthmus", "2.15"], () => {
-  const top = { feature_flags: { js_ack_fc_v2: true } };
+describeWith("two domains with consumers of the same name", ["isthmus", "2.15"], () => {
   const pair = usePair({
     east: ["east/1"],
     west: ["west/1"],
-    except: { EAST: { ...domainOf("EAST"), top }, WEST: { ...domainOf("WEST"), top } },
+    except: { EAST: domainOf("EAST"), WEST: domainOf("WEST") },
+  });
+  const client = (region: string) => pair().world.client(region, { account: "APP" });
+  const setFlag = async (isOn: boolean) => {
+    for (const region of ["EAST", "WEST"])
+      await pair()
+        .world.member(region)
+        .reload((config) => ({ ...config, ...flagged(isOn) }));
+  };
+  const entries = async (about: string) =>
+    (await problemsAt(pair().active)).filter((problem) => problem.about === about);
+  const dropped = () =>
+    countedAt([pair().active], /^isthmus_gateway_dropped_messages_total\{.*cause="name_clash"/);
+
+  /** NATS's recipe for disaster recovery: west has a mirror of east's stream, with a paused consumer of the
+   *  same name. Returns functions with which a worker in west uses east's consumer. */
+  async function standby(name: string) {
+    const [east, west] = [await client("EAST"), await client("WEST")];
+    const [ofEast, ofWest] = [await jetstreamManager(east), await jetstreamManager(west)];
+    const worker = { durable_name: "worker", ack_policy: AckPolicy.Explicit, ack_wait: nanos(600_000) };
+    await allReach(east, west);
+    await ofEast.streams.add({ name, subjects: [name] });
+    await ofEast.consumers.add(name, worker);
+    await ofWest.streams.add({ name, mirror: { name, external: { api: "$JS.east.API" } } });
+    await ofWest.consumers.add(name, { ...worker, pause_until: "2200-01-01T00:00:00Z" });
+    const reply = unique("inbox");
+    const inbox = await collect(west, reply);
+    await allReach(east, west);
+    const info = () => ofEast.consumers.info(name, "worker");
+    return {
+      east,
+      owed: async () => (await info()).num_ack_pending,
+      /** Adds jobs, asks for them in west, and returns those that arrive. */
+      async work() {
+        const last = (await info()).delivered.stream_seq + JOBS;
+        for (let i = 0; i < JOBS; i++) await jetstream(east).publish(name);
+        west.publish(`$JS.east.API.CONSUMER.MSG.NEXT.${name}.worker`, String(JOBS), { reply });
+        await until("east has sent the jobs", async () => (await info()).delivered.stream_seq === last);
+        await allReach(east, west);
+        return inbox.messages.splice(0);
+      },
+    };
+  }
+
+  test("with js_ack_fc_v2, a remote worker gets every job, and nothing is reported", async () => {
+    await setFlag(true);
+    const { work, owed } = await standby("FLAGGED");
+    const jobs = await work();
+    for (const job of jobs) job.respond();
+    await until("east has the acknowledgements", async () => (await owed()) === 0);
+    expect([jobs.length, await entries("FLAGGED/worker"), await dropped()]).toEqual([JOBS, [], 0]);
   });
 
-  test("can use each other's consumers of the same name, and report no problem", async () => {
-    const east = await pair().world.client("EAST", { account: "APP" });
-    const west = await pair().world.client("WEST", { account: "APP" });
+  test("without it, dropped deliveries are a problem and a loss, which the flag ends", async () => {
+    await setFlag(false);
+    const { east, work } = await standby("ORDERS");
+    await jetstream(east).publish("ORDERS");
+    await (await (await jetstream(east).consumers.get("ORDERS", "worker")).next())!.ackAck();
+    const notice = await until("the clash is listed", async () => (await entries("ORDERS/worker"))[0]);
+    expect([notice.kind, notice.notice, await dropped()]).toEqual(["equal JetStream names", true, 0]);
+
+    expect(await work()).toEqual([]);
+    const { problems } = await untilStatus(pair().active, "a problem", ({ problems }) => problems.length > 0);
+    expect(problems.map(({ kind }) => kind)).toEqual(["deliveries dropped"]);
+    expect(problems[0]!.remedy).toStartWith("set feature_flags { js_ack_fc_v2: true }");
+    const loss = { region: "east", about: "west", accounts: ["APP"], causes: ["name_clash"] };
+    for (const server of [pair().active, pair().world.member("west/1")]) {
+      const reported = await until(`${server.name} shows the loss`, async () => {
+        const { losses = [] } = await monitor<Statusz>(server, "statusz");
+        return losses.find(({ lost_messages }) => lost_messages === JOBS);
+      });
+      expect(reported).toMatchObject(loss);
+    }
+    expect(await metricsAt(pair().active)).toContain(`isthmus_lost_messages{region="east"} ${JOBS}\n`);
+
+    await setFlag(true);
+    expect([(await work()).length, await dropped()]).toEqual([JOBS, JOBS]);
+  });
+
+  test("with js_ack_fc_v2, an acknowledgement reaches only its own consumer", async () => {
+    await setFlag(true);
+    const [east, west] = [await client("EAST"), await client("WEST")];
     await allReach(east, west);
     for (const connection of [east, west]) {
       const manager = await jetstreamManager(connection);
       const subject = unique("jobs");
-      await manager.streams.add({ name: "ORDERS", subjects: [subject] });
-      await manager.consumers.add("ORDERS", { durable_name: "worker", ack_policy: AckPolicy.Explicit });
+      await manager.streams.add({ name: "TWINS", subjects: [subject] });
+      await manager.consumers.add("TWINS", { durable_name: "worker", ack_policy: AckPolicy.Explicit });
       await jetstream(connection).publish(subject);
     }
     await allReach(east, west);
-    await (await jetstream(east).consumers.get("ORDERS", "worker")).next();
-    const job = await (await jetstream(east, { domain: "west" }).consumers.get("ORDERS", "worker")).next();
+    await (await jetstream(east).consumers.get("TWINS", "worker")).next();
+    const job = await (await jetstream(east, { domain: "west" }).consumers.get("TWINS", "worker")).next();
     await job!.ackAck();
     const owed = async (domain: string) =>
-      (await (await DistantStream.open(east, domain, "ORDERS")).owed("worker")).unacknowledged;
+      (await (await DistantStream.open(east, domain, "TWINS")).owed("worker")).unacknowledged;
     expect([await owed("east"), await owed("west")]).toEqual([1, 0]);
-    expect(JSON.stringify(await monitor(pair().active, "healthz?details=1"))).not.toContain("JetStream");
+    expect(await entries("TWINS/worker")).toEqual([]);
   });
 });

@@ -4,6 +4,7 @@
 import { describe, expect, test } from "bun:test";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { ACCOUNT_CLASHES_MAX, CLASH_MILLIS } from "../../../src/lib/limits.ts";
+import { Incidents } from "../../../src/monitoring/status/incidents/incidents.ts";
 import { problemsOf } from "../../../src/monitoring/status/problems/problems.ts";
 import { readHeartbeat } from "../../../src/router/sidecar/failover/heartbeat.ts";
 import type { Peer } from "../../support/peer.ts";
@@ -115,7 +116,7 @@ describe.each([false, true])("with the fast path: %p", (fastPath) => {
       all.pass(4_000);
       expect(usable(all)).toEqual([false, true, false, true]);
       expect(problemsOf(all.server.core).map(({ reason }) => reason)).toEqual([
-        'the consumer "S/C" exists in the regions "A" and "B", so its messages do not cross to or from "B"',
+        'the consumer "S/C" exists in the regions "A" and "B", so its deliveries to or from "B" are dropped',
       ]);
       all.hub.send(`LS- ${WORKER}`);
       all.pass(10_000);
@@ -187,7 +188,7 @@ test("a name clash is remembered for as long as the other region is down", () =>
   expect(enters(ACK)).toBe(false);
 });
 
-test("a clash of buckets is reported at once, and a clash of consumers when it has blocked a message", () => {
+test("a clash of buckets is reported at once, and a clash of consumers when a message has used it", () => {
   const { server, hub, b, leaves } = clashing();
   for (const pattern of ["$O.bücher.C.>", "$O.bücher.M.>"]) {
     hub.send(`LS+ ${pattern}`);
@@ -198,6 +199,40 @@ test("a clash of buckets is reported at once, and a clash of consumers when it h
   expect(listed()).toEqual([`$G: the object store "bücher" ${where}`]);
   leaves(ACK);
   expect(listed()).toEqual([`$G: the consumer "S/C" ${where}`, `$G: the object store "bücher" ${where}`]);
+});
+
+test("a clash is a problem and a loss only if it drops deliveries, in either direction", () => {
+  const { server, hub, b, leaves, enters, pass } = clashing();
+  const incidents = new Incidents(server.core);
+  const state = () => {
+    incidents.check();
+    const entries = problemsOf(server.core).filter(({ about }) => about === "S/C");
+    return [entries.map(({ kind, notice }) => [kind, notice ?? false]), incidents.log.all];
+  };
+  hub.send("LS+ push");
+  b.send("RS+ $G push");
+  // Each region's own acknowledgements are stopped, but they have reached their consumer.
+  expect([leaves(ACK), enters(ACK), leaves(`unwanted ${ACK}@jobs`)]).toEqual([false, false, false]);
+  expect(state()).toEqual([[["equal JetStream names", true]], []]);
+  // Notices about other names must not take the problem's place in the list.
+  for (let i = 0; i < 30; i++) {
+    hub.send(`LS+ $JS.ACK.S.${i}.*.*.*.*.*`);
+    b.send(`RS+ $G $JS.ACK.S.${i}.*.*.*.*.*`);
+    leaves(`$JS.ACK.S.${i}.1.2.3.4.5`);
+  }
+  for (const crosses of [leaves, enters]) crosses(`push ${ACK}@jobs`);
+  const loss = {
+    about: "B",
+    causes: ["name_clash"],
+    accounts: ["$G"],
+    lost: 2 * REPEATS,
+    isUncounted: false,
+  };
+  expect(state()).toMatchObject([[["deliveries dropped", false]], [loss]]);
+  leaves("push $JS.ACK.S.29.1.2.3.4.5@jobs");
+  expect(problemsOf(server.core).filter(({ notice }) => !notice)).toHaveLength(2);
+  pass(601_000);
+  expect(state()[0]).toEqual([["equal JetStream names", true]]);
 });
 
 test("clashing names stay separate even if there are more clashes than can be remembered", () => {

@@ -35,7 +35,8 @@ export class DroppedMessages {
   check(session: Session, now: Millis): void {
     const { counters, egress } = session;
     const unconfirmed = egress.queue?.drops.unconfirmedMessages ?? 0;
-    const total = counters[Count.Dropped]! + counters[Count.Invalid]! + unconfirmed;
+    const total =
+      counters[Count.Dropped]! + counters[Count.Invalid]! + counters[Count.NameClash]! + unconfirmed;
     if (total === 0 || session.isUnauthenticated) return;
     const before = this.#recorded.get(session);
     if (total === before?.total) return;
@@ -68,7 +69,9 @@ export class DroppedMessages {
     const { losses, unconfirmedMessages = 0 } = egress.queue?.drops ?? {};
     const tooLarge = counters[Count.TooLarge]!;
     const rest = counters[Count.Dropped]! - tooLarge - ((losses?.messages ?? 0) - unconfirmedMessages);
+    const clashing = this.core.isTunnel ? undefined : this.core.clashes.dropped.get(session);
     return [
+      ...Array.from(clashing ?? [], ([account, messages]): Drops => ["name_clash", account, messages]),
       ...Array.from(
         losses?.counts() ?? [],
         (loss): Drops => [loss.cause, loss.account || own, loss.messages],

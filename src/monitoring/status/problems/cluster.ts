@@ -109,7 +109,8 @@ function isCoveredStream({ type, exporter, subject }: ClusterImport, { rule }: H
 }
 
 function* equalNames({ clashWatch }: Core): Iterable<Found> {
-  for (const found of clashWatch.problems()) yield { kind: "equal JetStream names", ...found };
+  for (const { isDropping, ...found } of clashWatch.problems())
+    yield { kind: isDropping ? "deliveries dropped" : "equal JetStream names", ...found };
 }
 
 const API_INFO = bytesOf("INFO");

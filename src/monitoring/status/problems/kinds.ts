@@ -136,6 +136,9 @@ export const REMEDIES = {
   "queue group too wide": "let the group subscribe to the imported subjects and to the others separately",
   "imports overlap": "let both exporting accounts cross, or give the imports different prefixes",
   "mapping applied twice": "map to subjects that no mapping has as its source, or use gateways with tunnels",
+  "deliveries dropped":
+    "set feature_flags { js_ack_fc_v2: true } on these regions' nats-servers, which need different " +
+    "JetStream domains; or rename one consumer",
   "equal JetStream names":
     "give it another name in each region, or for consumers use js_ack_fc_v2 and different domains",
   "latency not tracked": "measure latency in the requester, or use gateways with tunnels",

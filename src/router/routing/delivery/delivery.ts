@@ -271,7 +271,7 @@ export class Deliverer {
     for (let i = 0; i < gateways.length; i++) {
       const target = gateways[i]!;
       if (isDenied(target, frame, this.writer.host.meter)) continue;
-      if (this.clashes.stopsReply(frame, target.session.gateway)) continue;
+      if (this.clashes.dropsDelivery(frame, target.session)) continue;
       count++;
       const prefix =
         prefixes === null ? NOTHING : target.session.peer.newReplyPrefix ? prefixes.current : prefixes.old;

@@ -3,6 +3,7 @@
 
 import type { Source } from "../../../connection/session/kind.ts";
 import type { Frame } from "../../../protocol/frame.ts";
+import type { GatewaySession } from "../../gateway/session.ts";
 import type { ClashingName, TargetSet } from "./targets.ts";
 
 export interface Clashes {
@@ -10,8 +11,8 @@ export interface Clashes {
    *  subject is buf[from, to). */
   restrict(set: TargetSet, account: number, source: Source, buf: Uint8Array, from: number, to: number): void;
   /** Whether the message must not pass to or from this gateway, because its reply names a consumer that
-   *  clashes. */
-  stopsReply(frame: Frame, gateway: string): boolean;
+   *  clashes. If so, it counts the message as lost. */
+  dropsDelivery(frame: Frame, connection: GatewaySession): boolean;
   /** If the reply buf[from, to) names a JetStream consumer that several regions claim, returns that name's
    *  record. */
   ofReply(account: number, buf: Uint8Array, from: number, to: number): ClashingName | undefined;

@@ -9,17 +9,20 @@ import type { GatewayRemotes } from "../../gateway/remotes.ts";
 import type { LeafRemotes } from "../../leaf/remotes.ts";
 import type { RoutingHost } from "../../routing/receivers/host.ts";
 import type { ReportedClash } from "../failover/status.ts";
-import { STANDINGS } from "./clash.ts";
+import { type Clash, STANDINGS } from "./clash.ts";
 import { type NameClashes, shownName } from "./name-clashes.ts";
 
 const TICK_MILLIS: Millis = 1_000;
 /** The list of clashes is sent to the standby in parts of about this many bytes. All heartbeats of one second
  *  carry the same part. */
 const REPORT_BYTES = 2_000;
-/** A clash of a consumer's name is listed as a problem for this long after a message last used the name.
- *  Unused names are not listed, because an operator could not clear that problem: with `js_ack_fc_v2`, no
+/** A clash of a consumer's name is listed as a notice for this long after a message last used the name.
+ *  Unused names are not listed, because an operator could not clear that notice: with `js_ack_fc_v2`, no
  *  message uses the clashing subjects, but nats-server still subscribes to them. */
 const LISTED_MILLIS: Millis = 3_600_000;
+/** A clash is listed as a problem for this long after it last dropped a delivery. The time must outlast the
+ *  pauses between redeliveries, and the five minutes for which the alert waits. */
+const DROPPING_MILLIS: Millis = 600_000;
 const LISTED_COUNT_MAX = 20;
 
 interface ClashContext extends Pick<RoutingHost, "accounts" | "outbounds" | "now"> {
@@ -87,27 +90,38 @@ export class ClashWatch {
     }
   }
 
-  *problems(): Iterable<{ account: string; about: string; reason: string }> {
+  *problems(): Iterable<{ account: string; about: string; reason: string; isDropping: boolean }> {
     const now = this.core.now();
+    const isDropping = ({ droppedAt }: Clash): boolean =>
+      droppedAt !== null && now - droppedAt < DROPPING_MILLIS;
     for (const [account, clashes] of this.core.clashes.accounts) {
       const listed = new Set<string>();
-      for (const clash of clashes.values()) {
+      // A consumer has a clash for each of its subjects, and the list is limited, so harmful ones go first.
+      const { harmful = [], idle = [] } = Object.groupBy(clashes.values(), (clash) =>
+        isDropping(clash) ? "harmful" : "idle",
+      );
+      for (const clash of [...harmful, ...idle]) {
         const { name, usedAt } = clash;
         if (name.kind === "consumer" && (usedAt === null || now - usedAt >= LISTED_MILLIS)) continue;
         const about = shownName(name);
         const regions = [...clash.regionsOf("trusted"), ...clash.regionsOf("listed")];
         if (listed.has(about) || regions.length < 2) continue;
         const blocked = regions.filter((region) => clash.blocked.includes(region));
-        const effect =
-          blocked.length === regions.length
-            ? "no other region can use it"
-            : `its messages do not cross to or from ${quoted(blocked)}`;
+        const effect = effectOf(blocked.length === regions.length ? null : blocked, isDropping(clash));
         const reason = `the ${name.kind} "${about}" exists in the regions ${quoted(regions)}, so ${effect}`;
-        yield { account, about, reason };
+        yield { account, about, reason, isDropping: isDropping(clash) };
         if (listed.add(about).size === LISTED_COUNT_MAX) break;
       }
     }
   }
+}
+
+/** `blocked` is null if the clash affects all regions. */
+function effectOf(blocked: readonly string[] | null, isDropping: boolean): string {
+  if (blocked === null)
+    return isDropping ? "its deliveries to other regions are dropped" : "no other region can use it";
+  const where = `to or from ${quoted(blocked)}`;
+  return isDropping ? `its deliveries ${where} are dropped` : `its messages do not cross ${where}`;
 }
 
 function isDown({ state }: { readonly state: string }): boolean {

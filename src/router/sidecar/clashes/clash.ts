@@ -35,6 +35,8 @@ export class Clash {
   blocked: readonly string[] = [];
   /** When a message last used the name, or null if none has. */
   usedAt: Millis | null = null;
+  /** When a delivery of this consumer was last dropped, or null if none was. */
+  droppedAt: Millis | null = null;
   reviewAt: Millis = 0;
 
   constructor(

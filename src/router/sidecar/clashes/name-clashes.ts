@@ -7,13 +7,16 @@
 // two regions serve is a *clash*, in which each of them has a *claim*: clash.ts.
 
 import { InterestKind, Source } from "../../../connection/session/kind.ts";
+import type { Session } from "../../../connection/session/session.ts";
 import { textOf } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
+import { Count } from "../../../lib/counters.ts";
 import { ACCOUNT_CLASHES_MAX, CLASHES_MAX } from "../../../lib/limits.ts";
 import { regionOf } from "../../../lib/region-name.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import { type JetStreamName, jetStreamNameOf } from "../../../protocol/subject/jetstream-name.ts";
 import { ackSubjectAt, afterPrefixes } from "../../../protocol/subject/reserved.ts";
+import type { GatewaySession } from "../../gateway/session.ts";
 import type { Clashes } from "../../routing/receivers/clashes.ts";
 import type { RoutingHost } from "../../routing/receivers/host.ts";
 import type { TargetSet } from "../../routing/receivers/targets.ts";
@@ -27,6 +30,8 @@ const OWN_HOLDERS = [InterestKind.Hub, InterestKind.Spoke, InterestKind.Route];
 export class NameClashes implements Clashes {
   /** The clashes, keyed by account name and then by subject pattern. */
   readonly accounts = new Map<string, Map<string, Clash>>();
+  /** The number of deliveries that each connection has dropped, by account name. */
+  readonly dropped = new WeakMap<Session, Map<string, number>>();
   #count = 0;
 
   constructor(
@@ -49,11 +54,18 @@ export class NameClashes implements Clashes {
   }
 
   /** @hot Reports whether the message must not pass to or from this gateway because of its reply: the
-   *  acknowledgement would reach another region's consumer of the same name. */
-  stopsReply({ account, buf, replyFrom, replyTo }: Frame, gateway: string): boolean {
+   *  acknowledgement would reach another region's consumer of the same name. If so, it counts the message
+   *  as lost. */
+  dropsDelivery({ account, buf, replyFrom, replyTo }: Frame, connection: GatewaySession): boolean {
     const clash = this.ofReply(account, buf, replyFrom, replyTo);
-    if (clash === undefined || !clash.blocks(gateway)) return false;
-    clash.usedAt = this.host.now();
+    if (clash === undefined || !clash.blocks(connection.gateway)) return false;
+    clash.usedAt = clash.droppedAt = this.host.now();
+    connection.counters[Count.NameClash]!++;
+    // Allocates only for the first drop of a connection.
+    if (!this.dropped.has(connection)) this.dropped.set(connection, new Map());
+    const counts = this.dropped.get(connection)!;
+    const name = this.host.accounts.text(account);
+    counts.set(name, (counts.get(name) ?? 0) + 1);
     return true;
   }
 
