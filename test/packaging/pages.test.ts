@@ -4,6 +4,7 @@ import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@nats-io/transport-node";
+import { SUBJECT_FLAGS } from "../lab/feature-flags.ts";
 import { HEALTHY } from "../lab/monitoring/commands.ts";
 import { readPage, Stage, sectionOf, whyNoPages } from "../lab/page.ts";
 import { guardProcesses } from "../lab/process.ts";
@@ -136,6 +137,11 @@ describeUnless(why, "every command does what the page says:", () => {
       `nats -s ${user}:${user}-secret@${box}.east.example.com:4222 --tlsca certificates/ca.crt`;
     const atEdge = "nats -s edge-1.example.com:4222";
     const atWest = "nats -s shop:shop-secret@nats-2.west.example.com:4222";
+    const consume = async (order: string) => {
+      await run(`${atEdge} request orders.new '${order}'`, '"stream":"ORDERS"');
+      await run(`${atEdge} --js-domain hub consumer next ORDERS packer`, order);
+      await run(`${atWest} consumer info ORDERS packer`, "Outstanding Acks: 0");
+    };
 
     await stage.follow(copyingTwice(page.slice(0, page.indexOf(rules))));
     await stage.follow(block("sh start", `${atWest} reply internal 'from nats-2'`));
@@ -143,7 +149,10 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.follow(rules);
     await stage.follow(block("sh run refused", `${atBox("gw-1")} request internal ''`));
     await stage.follow(block("sh run at=gw-1.east", STATUS));
+    await consume("a chair");
 
+    // From here on, the same rules must work with the other format of acknowledgements.
+    stage.featureFlags = SUBJECT_FLAGS;
     // The stage does not restart a server that is running.
     const [boxes, peers] = secondBox.split("Every peer needs");
     await stage.stop("gw-1.east");
@@ -159,9 +168,7 @@ describeUnless(why, "every command does what the page says:", () => {
     // The second box alone serves the edge server, with the same accounts and rules.
     await stage.stop("gw-1.east");
     await run(`${atEdge} request greet ''`, "hello from west");
-    await run(`${atEdge} request orders.new 'a desk'`, '"stream":"ORDERS"');
-    await run(`${atEdge} --js-domain hub consumer next ORDERS packer`, "a desk");
-    await run(`${atWest} consumer info ORDERS packer`, "Outstanding Acks: 0");
+    await consume("a desk");
     await run(`${atBox("gw-2", "pay")} --js-api-prefix SHOP.API stream get ORDERS 1`, "two lamps");
     await stage.follow(block("sh run refused", `${atBox("gw-2")} request internal ''`));
 
@@ -202,6 +209,8 @@ describeUnless(why, "every command does what the page says:", () => {
   });
 
   test("two regions with two sidecars each, a load test, their certificates, and their streams", async () => {
+    // ../interop/attacks/streams.test.ts uses the list of jetstream.md without these flags.
+    stage.featureFlags = SUBJECT_FLAGS;
     const { trial, check, request, standbys, rules } = partsOf(readPage("docs/tutorials/sidecar.md"));
     let said = await stage.follow(trial);
     await stage.follow(check);

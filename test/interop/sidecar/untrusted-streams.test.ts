@@ -40,11 +40,18 @@ function withHeaders(values: Record<string, string>) {
   return { headers: block };
 }
 
+const configWith = (rules: object): string =>
+  `gateway: {name: a, gateways: [${JSON.stringify({ name: "*", ...rules })}]}`;
+
 test("check warns of the list for trusted regions, and not of the others", () => {
-  const warnings = (rules: object) =>
-    of("wide-allow-list", `gateway: {name: a, gateways: [${JSON.stringify({ name: "*", ...rules })}]}`);
+  const warnings = (rules: object) => of("wide-allow-list", configWith(rules));
   expect([OFFERING, READING, BOTH].flatMap(warnings)).toEqual([]);
-  expect(warnings(TRUSTING)).toHaveLength(8);
+  expect(warnings(TRUSTING)).toHaveLength(10);
+});
+
+test("every list names both formats of acknowledgements and flow control", () => {
+  const lists = [TRUSTING, OFFERING, READING];
+  expect(lists.flatMap((rules) => of("subject-format", configWith(rules)))).toEqual([]);
 });
 
 describeWith("two regions with JetStream", ["isthmus", "2.15"], () => {
@@ -112,11 +119,8 @@ describeWith("two regions with JetStream", ["isthmus", "2.15"], () => {
   });
 
   test("both directions work at once between clusters of three servers with js_ack_fc_v2", async () => {
-    const rules = JSON.stringify(BOTH)
-      .replaceAll(/(?<=(?:ACK|FC)\.)ORDERS/g, "east.*.$&")
-      .replaceAll(/(?<=(?:ACK|FC)\.)PRICES/g, "vendor.*.$&");
     const flags = { js_api_reply_v2: true, js_ack_fc_v2: true };
-    const [east, vendor] = await regions(JSON.parse(rules), {}, flags, 3);
+    const [east, vendor] = await regions(BOTH, {}, flags, 3);
     await expectShared(east, vendor, ["east", "ORDERS", "vendor"], MIRROR, 3);
     await expectShared(vendor, east, ["vendor", "PRICES", "east"], SOURCE, 3);
   });
