@@ -2,7 +2,7 @@
 // so the plans leave them out.
 
 import { type Site, siteOf } from "./deployments.ts";
-import type { JetStreamStep } from "./plan.ts";
+import type { JetStreamStep, Step } from "./plan.ts";
 
 /** These read messages directly, and their requests reach a queue subscription of the stream. */
 const DIRECT_GETS = ["direct get", "key-value store"];
@@ -28,4 +28,19 @@ export function isDeadEnd(sites: readonly Site[], step: JetStreamStep): boolean 
   // A spoke that extends its hub's JetStream forwards only what passes through the system account.
   const isExtended = sites.some((site) => site.hub === home.name && site.domain === home.domain);
   return isExtended && ACCOUNT_REQUESTS.includes(operation) && (importer ?? client) !== home;
+}
+
+/** With `js_ack_fc_v2`, the reply of a new consumer's delivery matches that consumer's own subscription, so
+ *  it gets a routing prefix at a gateway. A nats-server's import then does not recognize the reply. Returns
+ *  the site without that flag if a step uses one of its consumers in this way. Source:
+ *  shouldMapReplyForGatewaySend in gateway.go of nats-server 2.15.4. */
+export function withUsableFlags(site: Site, sites: readonly Site[], steps: readonly Step[]): Site {
+  const isLost = (step: Step): boolean =>
+    step.kind === "jetstream" &&
+    step.path === "import" &&
+    step.home === site.name &&
+    /consumer|worker/.test(step.operation) &&
+    siteOf(sites, step.client.server) !== site;
+  if (site.gateway === undefined || !steps.some(isLost)) return site;
+  return { ...site, featureFlags: site.featureFlags!.filter((flag) => flag !== "js_ack_fc_v2") };
 }

@@ -2,7 +2,7 @@
 // so a shrunken plan can be printed and run again.
 
 import { Draw } from "../../draw.ts";
-import { isDeadEnd } from "./dead-ends.ts";
+import { isDeadEnd, withUsableFlags } from "./dead-ends.ts";
 import {
   ACCOUNTS,
   DEPLOYMENTS,
@@ -134,7 +134,8 @@ export function planFor(seed: number): Plan {
     .flatMap((combination, index) => author.step(combination, `s${index + 1}`) ?? []);
   for (const step of steps.filter((each) => each.kind === "jetstream"))
     if (step.operation === "worker leaves") steps.push({ ...step, operation: "next worker" });
-  return { seed, deployment, sites: author.sites, rules: author.rules, steps: inOrder(steps, author.sites) };
+  const usable = sites.map((site) => withUsableFlags(site, sites, steps));
+  return { seed, deployment, sites: usable, rules: author.rules, steps: inOrder(steps, sites) };
 }
 
 /** A plan has every exchange, some reloads, and half of the other combinations. Of two consecutive seeds of
