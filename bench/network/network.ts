@@ -1,5 +1,5 @@
 // What loss, a large buffer and outages of a packet network do to messages between two clusters: over
-// nats-server's gateways, and over sidecars. The results are published in docs/how-to/regions.md.
+// nats-server's gateways, and over sidecars. The results are in docs/develop/benchmarks-sidecar.md.
 
 import { describeKind } from "../../test/lab/member.ts";
 import { NATS } from "../../test/lab/topology/link-world.ts";
