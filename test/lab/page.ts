@@ -186,7 +186,12 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
   /** Makes the servers of a machine read their files again. It does not wait for them. */
   reload(machine: string): void {
     this.#prepare(machine);
-    for (const { at, process } of this.#started) if (at === machine) process.signal("SIGHUP");
+    this.signal(machine, "SIGHUP");
+  }
+
+  /** Sends a signal to the servers of a machine. If it ends them, call `stop` before they start again. */
+  signal(machine: string, name: NodeJS.Signals): void {
+    for (const { at, process } of this.#started) if (at === machine) process.signal(name);
   }
 
   async close(): Promise<void> {

@@ -76,6 +76,7 @@ const LONGEST = [
   "test/interop/dashboard/page.test.ts",
   "test/interop/tunnel/host.test.ts",
   "test/interop/survey/streams.test.ts",
+  "test/interop/sidecar/region-failover.test.ts",
 ];
 
 const isSample = matching("test/interop/{delivery/delivery,dashboard/live}.test.ts");
