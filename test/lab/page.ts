@@ -116,6 +116,7 @@ export class Stage {
   readonly #ports = new Map<string, number>();
   readonly #sidecars: string[] = [];
   #started: { readonly at: string; readonly process: ServerProcess }[] = [];
+  #starting = Promise.resolve();
 
   constructor(environment: Readonly<Record<string, string>>) {
     const programs = join(this.dir, "bin");
@@ -199,8 +200,15 @@ exec sh -c "$(printf '%s\\n' "$*" | sed -E '${FOLDERS}')"`,
     rmSync(this.dir, { recursive: true, force: true });
   }
 
+  /** Pages that are followed at the same time take turns here, or both could start the same service. */
+  #startServices(): Promise<void> {
+    const start = () => this.#startAskedServices();
+    this.#starting = this.#starting.then(start, start);
+    return this.#starting;
+  }
+
   /** Starts the services that `systemctl` was asked for, unless they run. */
-  async #startServices(): Promise<void> {
+  async #startAskedServices(): Promise<void> {
     for (const folder of readdirSync(this.dir)) {
       for (const [service, command] of Object.entries(SERVICES)) {
         const [at, asked] = [
