@@ -219,6 +219,8 @@ describeUnless(why, "failing over to another region:", () => {
     await fails(3);
     await follow([7]);
     expect(await writableRegions()).toBe(1);
+    // Step 9 now has all its files, so only the missing marker can stop it.
+    await stage.follow(stepOf(8).replace(/^nats request .*\n/m, ""));
     await fails(9);
     await follow([8, 9]);
     await follow([2, 3], exchanged);
