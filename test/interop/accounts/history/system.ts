@@ -49,6 +49,11 @@ const NO_SUBSCRIPTIONS = "maximum subscriptions exceeded";
 export const ACCOUNT_FULL = "maximum account active connections exceeded";
 const ACCOUNT_EXPIRED = "Account Authentication Expired";
 
+interface Marker {
+  readonly file: string;
+  readonly jwt: string;
+}
+
 export class System {
   readonly servers: Readonly<Record<Place, Server>>;
   readonly #world = new World();
@@ -85,7 +90,7 @@ export class System {
   async apply(change: Change): Promise<Facts> {
     const { at } = change;
     const server = this.servers[at];
-    if (change.does === "reload") return new Map([["reload", await this.#configure(at, change.contents)]]);
+    if (change.does === "reload") return new Map([["reload", await this.#reload(at, change.contents)]]);
     if (change.does === "start" && !server.running) await this.#start(at);
     if (!server.running) return new Map();
     if (change.does === "stop") await server.stop();
@@ -312,18 +317,8 @@ export class System {
    */
   async #start(at: Place): Promise<void> {
     const other = at === "remote" ? "tested" : "remote";
-    const synchronizes =
-      this.servers[other].running && PLACES.every((each) => this.#resolverAt(each) === "full");
-    const markers = (synchronizes ? [at, other] : []).map((place) => {
-      const account = `marker of ${place}`;
-      const jwt = this.credentials.account({
-        account,
-        issued: ++this.#markerCount,
-        signer: "operator's key",
-        nats: {},
-      });
-      return { file: `${keyOf(account).id}.jwt`, jwt };
-    });
+    const synchronizes = this.servers[other].running && this.#areBothFull;
+    const markers = synchronizes ? [this.#newMarker(at), this.#newMarker(other)] : [];
     if (synchronizes) {
       writeFileSync(join(this.servers[at].dir, markers[0]!.file), markers[0]!.jwt);
       await this.servers[other].ask("$SYS.REQ.CLAIMS.UPDATE", markers[1]!.jwt, 1);
@@ -331,12 +326,36 @@ export class System {
     if (at === "remote") this.#removeExpired(at);
     await this.servers[at].start();
     await this.#linked();
-    await until("the resolvers have synchronized", () =>
-      PLACES.every((place) =>
-        markers.every(({ file, jwt }) => this.servers[place].files().get(file) === jwt),
-      ),
-    );
+    await this.#haveMarkers(markers);
     if (this.history.role === "box") await this.#useAccountsOfLeafs(other, at);
+  }
+
+  /** A newly preloaded JWT reaches the other full resolver only with its next synchronization, which would
+   *  race with the logins of this step. A reload reads the directory again, and so finds the marker. */
+  async #reload(at: Place, contents: History["contents"][Place]): Promise<string> {
+    const synchronizes = this.#running().length === PLACES.length && this.#areBothFull;
+    const markers = synchronizes ? [this.#newMarker(at)] : [];
+    for (const { file, jwt } of markers) writeFileSync(join(this.servers[at].dir, file), jwt);
+    const answer = await this.#configure(at, contents);
+    if (answer === "reloaded") await this.#haveMarkers(markers);
+    return answer;
+  }
+
+  get #areBothFull(): boolean {
+    return PLACES.every((at) => this.#resolverAt(at) === "full");
+  }
+
+  #newMarker(at: Place): Marker {
+    const account = `marker of ${at}`;
+    const issued = ++this.#markerCount;
+    const jwt = this.credentials.account({ account, issued, signer: "operator's key", nats: {} });
+    return { file: `${keyOf(account).id}.jwt`, jwt };
+  }
+
+  async #haveMarkers(markers: readonly Marker[]): Promise<void> {
+    await until("the resolvers have synchronized", () =>
+      PLACES.every((at) => markers.every(({ file, jwt }) => this.servers[at].files().get(file) === jwt)),
+    );
   }
 
   /** A starting nats-server removes the files of expired JWTs only if its timer's first check happens to
