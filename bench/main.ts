@@ -42,6 +42,10 @@ options of targets
 options of scale
   --rounds N, --seconds N, --isthmus PATH  by default, 3 rounds of 2 s with this source tree
 
+options of logins
+  --rounds N        the number of rounds (default 15)
+  --isthmus PATH    further ones run beside the first
+
 options of tunnel
   --seconds N       the duration of the loads that have one
   --isthmus PATH    a second one is the baseline for the bytes on the WAN

@@ -8,6 +8,7 @@ import { endProgress } from "./lib/progress.ts";
 import { endedBy, leaveOutIf, type Report, type SuiteOptions, type WholeReport } from "./lib/report.ts";
 import { isthmus, natsServer, whyNoNats } from "./lib/systems.ts";
 import { run as link } from "./link/link.ts";
+import { run as logins } from "./logins/logins.ts";
 import { run as network } from "./network/network.ts";
 import { run as reload } from "./reload/reload.ts";
 import { run as resilience } from "./resilience/resilience.ts";
@@ -37,6 +38,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   capacity: [capacity, "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions"],
   scale: [scale, "each process's share of the work with 1, 2 and 4 pairs of sidecars, and 1 and 3 boxes"],
   rest: [rest, "CPU time of idle pairs of sidecars with 3 and with 1,000 accounts"],
+  logins: [logins, "logins with a password or a JWT, per second of CPU time"],
   reload: [reload, "how long messages wait for `plan` and `reload` with 200 accounts"],
 };
 
