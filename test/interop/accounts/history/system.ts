@@ -336,6 +336,7 @@ export class System {
     const synchronizes = this.#running().length === PLACES.length && this.#areBothFull;
     const markers = synchronizes ? [this.#newMarker(at)] : [];
     for (const { file, jwt } of markers) writeFileSync(join(this.servers[at].dir, file), jwt);
+    if (at === "remote" && this.servers[at].running) this.#removeExpired(at);
     const answer = await this.#configure(at, contents);
     if (answer === "reloaded") await this.#haveMarkers(markers);
     return answer;
@@ -359,7 +360,7 @@ export class System {
   }
 
   /** A starting nats-server removes the files of expired JWTs only if its timer's first check happens to
-   *  follow the reading of the directory. */
+   *  follow the reading of the directory. A reload opens the directory again, and has the same race. */
   #removeExpired(at: Place): void {
     const server = this.servers[at];
     for (const [file, text] of server.files()) {
