@@ -64,6 +64,7 @@ const isSlow = matching(
 /** These take more than a minute and a half, so they start first. The runner prints each file's time. */
 const LONGEST = [
   "test/interop/scenarios/meaning.test.ts",
+  "test/interop/sidecar/region-failover.test.ts",
   "test/interop/link/consumer-outage.test.ts",
   "test/packaging/release.test.ts",
   "test/interop/scenarios/bench.test.ts",

@@ -5,7 +5,9 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import { until } from "../../lab/wait.ts";
 
 const RETRY_MILLIS = 100;
-const PUBLISH_EVERY_MILLIS = 10;
+const PUBLISH_EVERY_MILLIS = 25;
+/** One at a time, thousands of orders would take a round trip each, and hold up the new ones. */
+const RESENT_AT_ONCE = 100;
 
 /** Publishes numbered orders until its client closes. An order's body is its message ID. */
 export class Publisher {
@@ -27,7 +29,7 @@ export class Publisher {
   async reaches(domain: string, more: number): Promise<void> {
     const count = () => [...this.acknowledged.values()].filter((by) => by === domain).length;
     const goal = count() + more;
-    await until(`${domain} acknowledges ${more} orders`, () => count() >= goal);
+    await until(`${domain} acknowledges ${more} orders`, () => count() >= goal, 60_000);
   }
 
   /** Finishes the current order. */
@@ -43,13 +45,19 @@ export class Publisher {
       const id = `${name}-${number}`;
       const domain = (await this.#publish(id))?.domain;
       if (domain === undefined) return;
-      if (resends && domain !== previous) {
-        for (const old of kept.splice(0)) if ((await this.#publish(old))?.duplicate) this.recognized++;
-      }
+      if (resends && domain !== previous) await this.#resend(kept);
       this.acknowledged.set(id, domain);
       kept.push(id);
       previous = domain;
       await Bun.sleep(PUBLISH_EVERY_MILLIS);
+    }
+  }
+
+  /** Empties `kept`. */
+  async #resend(kept: string[]): Promise<void> {
+    while (kept.length > 0) {
+      const acks = await Promise.all(kept.splice(0, RESENT_AT_ONCE).map((id) => this.#publish(id)));
+      this.recognized += acks.filter((ack) => ack?.duplicate).length;
     }
   }
 

@@ -10,7 +10,7 @@ import { describeUnless, whyNo } from "../../lab/skip.ts";
 import { until } from "../../lab/wait.ts";
 import { Publisher, storedIn, Worker } from "./orders-application.ts";
 
-setDefaultTimeout(240_000);
+setDefaultTimeout(480_000);
 guardProcesses();
 
 const GUIDE = readPage("docs/how-to/region-failover.md");
