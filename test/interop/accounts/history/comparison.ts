@@ -69,6 +69,7 @@ class Comparison {
   readonly seen: string[] = [];
   readonly repeated: string[] = [];
   #step: Step | undefined;
+  #loginsAt = 0;
   /** The latest state of the system without Isthmus. */
   #state: Facts = new Map();
   #ourState: Facts = new Map();
@@ -101,6 +102,8 @@ class Comparison {
   async run(step: Step): Promise<boolean> {
     const credentials = this.#credentials;
     this.#step = step;
+    // Isthmus would not repeat a lookup that the last logins have tried in vain.
+    if (step.does === "push") await Bun.sleep(Math.max(0, this.#loginsAt + SECOND_MILLIS - Date.now()));
     this.#compare(await this.both((system) => system.apply(step)), withoutReason);
     if (this.#hasDiverged) return false;
     if (step.does === "expire a user" && !(await this.#tryLogins([credentials.brief(step.account)])))
@@ -145,6 +148,7 @@ class Comparison {
       await Bun.sleep(SECOND_MILLIS);
       for (const [key, says] of await this.#systems[0].tryLogins(groups, isLate)) ours.set(key, says);
     }
+    this.#loginsAt = Date.now();
     this.#compare([ours, theirs]);
     return [...theirs].every(([key, says]) => (says === "in") === (ours.get(key) === "in"));
   }

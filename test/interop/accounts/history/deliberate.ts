@@ -181,9 +181,13 @@ export const DELIBERATE: readonly Deliberate[] = [
     title: "A resolver keeps the file of an expired JWT",
     explains: (difference) => {
       const { key, ourState } = difference;
-      const file = `file <${accountOf(key)}>.jwt at tested`;
-      const [kept, theirs] = [ourState.get(file), storedAt("tested", difference)];
+      // The other resolver may then get that older JWT from nats-server.
+      const isPassedOn = difference.ours === NOTHING && key.endsWith(".jwt at remote");
+      const atTested = isPassedOn ? key.replace(/remote$/, "tested") : key;
+      const file = `file <${accountOf(atTested)}>.jwt at tested`;
+      const [kept, theirs] = [ourState.get(file), difference.state.get(file)];
       const isRemoved = hasExpired(kept) && (theirs === undefined || issuedOf(theirs) < issuedOf(kept));
+      if (isPassedOn) return isRemoved && difference.theirs === theirs;
       return isRemoved && (key === file || (theirs !== undefined && lacksLink(difference)));
     },
     ends: () => true,

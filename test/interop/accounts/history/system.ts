@@ -49,6 +49,10 @@ const NO_SUBSCRIPTIONS = "maximum subscriptions exceeded";
 export const ACCOUNT_FULL = "maximum account active connections exceeded";
 const ACCOUNT_EXPIRED = "Account Authentication Expired";
 
+const FIRST_LINK_MILLIS = 3_000;
+
+const isOfA = ({ account }: { readonly account: string }): boolean => account === "A";
+
 interface Marker {
   readonly file: string;
   readonly jwt: string;
@@ -78,6 +82,12 @@ export class System {
       await this.#configure(at, this.history.contents[at]);
       await this.#start(at);
     }
+    // A spoke's login makes its hub look up A, which would race with the first push. The hub may refuse it.
+    const { role, contents } = this.history;
+    const hasAccount = "preload" in contents.tested && contents.tested.preload.some(isOfA);
+    if (role !== "spoke" || !hasAccount) return;
+    const isLinked = async () => (await this.#hubAccounts()).length === 2;
+    await until("the spoke has connected its account", isLinked, FIRST_LINK_MILLIS).catch(() => {});
   }
 
   async close(): Promise<void> {
