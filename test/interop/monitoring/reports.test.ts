@@ -170,7 +170,10 @@ describeWith("two pairs of sidecars", ["isthmus", "2.15"], () => {
     await world.member("WEST").kill();
     const status = await lists(east, ["west! account down Dial Failed APP"]);
     expect(status.regions[1]!.report).toMatchObject({ accounts: 1, accounts_up: 0 });
-    expect(JSON.stringify(status)).not.toMatch(/BILLING|127\.0\.0\.1/);
+    // The sidecars' hosts are those that east dials, and do not come from the report.
+    expect(status.regions[1]!.servers!.map(({ name }) => name)).toEqual([...WEST]);
+    const regions = status.regions.map((region) => ({ ...region, servers: [] }));
+    expect(JSON.stringify({ ...status, regions })).not.toMatch(/BILLING|127\.0\.0\.1/);
   });
 
   test("the report of a region ends with its connections", async () => {
@@ -181,6 +184,7 @@ describeWith("two pairs of sidecars", ["isthmus", "2.15"], () => {
     expect(regions[1]).toEqual({
       name: "west",
       link: "down",
+      servers: WEST.map((name) => expect.objectContaining({ name, state: "missing" })),
       unknown: "not connected, so its state is unknown",
     });
   });

@@ -343,7 +343,7 @@ describeUnless(whyNoPages(), "with the guide's rules in east", () => {
       const added = `$& { stream: { account: SHOP, subject: "${subject}" } },`;
       const inEast = await collect(clients["REPORTS"]!.east, subject);
       for (const machine of ["nats-1.east", "nats-2.east"]) {
-        edit(machine, "nats.conf", (text) =>
+        edit(machine, "nats-server.conf", (text) =>
           text.replaceAll(/(UNRULED|DENYING|REPORTS) \{.*?imports: \[/gs, added),
         );
         stage.reload(machine);
