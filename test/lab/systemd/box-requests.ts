@@ -1,6 +1,6 @@
 // A program that sends requests along every path of the gateway box tutorial, ten times a second. For each it
-// prints the path, the time at which it was sent, and "ok" or "failed". Its arguments are the ping interval and
-// the connection timeout of the boxes' client.
+// prints the path, the time at which it was sent, and "ok" or "failed". Its arguments are the ping interval
+// and the connection timeout of the boxes' client.
 
 import { connect } from "@nats-io/transport-node";
 
