@@ -30,17 +30,23 @@ export function isDeadEnd(sites: readonly Site[], step: JetStreamStep): boolean 
   return isExtended && ACCOUNT_REQUESTS.includes(operation) && (importer ?? client) !== home;
 }
 
-/** With `js_ack_fc_v2`, the reply of a new consumer's delivery matches that consumer's own subscription, so
- *  it gets a routing prefix at a gateway. A nats-server's import then does not recognize the reply. Returns
- *  the site without that flag if a step uses one of its consumers in this way. Source:
- *  shouldMapReplyForGatewaySend in gateway.go of nats-server 2.15.4. */
+/** Returns the site without `js_ack_fc_v2` if nats-server would fail at one of the steps with that flag. */
 export function withUsableFlags(site: Site, sites: readonly Site[], steps: readonly Step[]): Site {
-  const isLost = (step: Step): boolean =>
-    step.kind === "jetstream" &&
-    step.path === "import" &&
-    step.home === site.name &&
-    /consumer|worker/.test(step.operation) &&
-    siteOf(sites, step.client.server) !== site;
-  if (site.gateway === undefined || !steps.some(isLost)) return site;
+  const own = steps.filter((step) => step.kind === "jetstream").filter(({ home }) => home === site.name);
+  const remote = own.filter(({ client }) => siteOf(sites, client.server) !== site);
+  // The reply of a new consumer's delivery matches that consumer's own subscription, so it gets a routing
+  // prefix at a gateway. A nats-server's import then does not recognize the reply. Source:
+  // shouldMapReplyForGatewaySend in gateway.go of nats-server 2.15.4.
+  const isLost = ({ path, operation }: JetStreamStep): boolean =>
+    site.gateway !== undefined && path === "import" && /consumer|worker/.test(operation);
+  // With nats-servers as its sidecars, a push consumer can deliver a message three times after one NAK, where
+  // it delivers it once with Isthmus. This was seen in an account whose acknowledgements its cluster imports.
+  const hasSidecars = sites.some(({ name }) => name.startsWith(`${site.name}/`));
+  const isRepeated = ({ path, operation, owner }: JetStreamStep): boolean =>
+    hasSidecars &&
+    path === "domain" &&
+    operation === "push consumer" &&
+    own.some((step) => step.owner === owner && step.importedAt === site.name);
+  if (!remote.some((step) => isLost(step) || isRepeated(step))) return site;
   return { ...site, featureFlags: site.featureFlags!.filter((flag) => flag !== "js_ack_fc_v2") };
 }
