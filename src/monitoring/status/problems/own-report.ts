@@ -39,8 +39,8 @@ const PROTECTION_GAPS: ReadonlySet<string> = new Set<Found["kind"]>([
   "cluster has gateways",
 ]);
 
-/** Problems that cover the edge servers of all accounts. An edge server chooses its own name, so that name
- *  cannot decide who is told. */
+/** Problems that cover the edge servers of all accounts. An edge server chooses its own name, so we cannot
+ *  use that name to decide which regions may see the problem. */
 const OF_EDGES: ReadonlySet<string> = new Set<Found["kind"]>([
   "edge missing",
   "edge refused",

@@ -11,7 +11,7 @@ import { outageOf } from "./links.ts";
 
 export const SERVER_CHECKS = [regionServers, clusterServers, edgeServers];
 
-/** Names are shortened to this many characters, so that one long name cannot fill a reason. */
+/** Names are shortened to this many characters, so that a long name does not crowd out the others. */
 const NAME_LENGTH_MAX = 40;
 
 /** Regions that are not configured share one entry of each kind, because a peer can invent any number. */
