@@ -45,13 +45,14 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNo("promtool", PROMTOOL
       links: [{ from: "edge", to: "east", account: "A", only: () => 0 }],
     });
     for (const index of [0, 1, 1]) await world.client("east", { account: "A", index });
-    const scrape = (index: number, wanted: RegExp) =>
+    const scrape = (index: number, ...wanted: RegExp[]) =>
       until(`the metrics match ${wanted}`, async () => {
         const text = await metricsAt(world.member("east", index));
-        return wanted.test(text) && text;
+        return wanted.every((line) => line.test(text)) && text;
       });
-    const knowsEdge = /^isthmus_edges\{.*"up"\} 1$/m;
-    const [east1, east2] = [await scrape(0, knowsEdge), await scrape(1, knowsEdge)];
+    // A box reviews its peers once a second, so it may know the edge server before it knows west's server.
+    const knowsAll = [/^isthmus_edges\{.*"up"\} 1$/m, /^isthmus_servers\{region="west",state="up"\} 1$/m];
+    const [east1, east2] = [await scrape(0, ...knowsAll), await scrape(1, ...knowsAll)];
     const healthy = await board({ east1, east2 });
     expect(healthy).toMatchObject({
       Clients: { east1: 1, east2: 2 },
