@@ -1,6 +1,6 @@
 // Short SHA-256 digests of names and secrets.
 
-import { createHash, timingSafeEqual } from "node:crypto";
+import { createHash, hash, timingSafeEqual } from "node:crypto";
 import { BASE62 } from "./random.ts";
 
 /** Returns the SHA-256 digest of a list of texts, as 43 characters that are valid in a subject. With a secret
@@ -26,6 +26,5 @@ export function hash4(name: string): string {
 
 /** Compares two secrets in a time that does not depend on where they differ. */
 export function isSameSecret(one: string, other: string): boolean {
-  const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
-  return timingSafeEqual(digest(one), digest(other));
+  return timingSafeEqual(hash("sha256", one, "buffer"), hash("sha256", other, "buffer"));
 }
