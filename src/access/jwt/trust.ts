@@ -81,6 +81,14 @@ export function accountSignersOf({ subject, signingKeys, strictSigningKeyUsage }
   return strictSigningKeyUsage ? signingKeys.filter((key) => key !== subject) : [subject, ...signingKeys];
 }
 
+/** A user's JWT that has been decoded, but not verified. */
+export interface PresentedUser {
+  readonly jwt: Jwt;
+  readonly claims: UserClaims;
+  /** The public key of the account that it names. */
+  readonly account: string;
+}
+
 export class Trust {
   readonly operators: readonly OperatorClaims[];
   readonly systemAccount: string | null;
@@ -151,26 +159,23 @@ export class Trust {
     return refuse("untrusted", isStrict ? reason : `account ${subject} is not signed by a trusted operator`);
   }
 
-  /** Returns the public key of the account to resolve before calling user(), or a refusal if the JWT names
-   *  no valid, allowed account. Nothing is verified, and a client can name any account, so the caller must
-   *  limit the rate of lookups. */
-  issuerAccountOf(userJwt: string): string | JwtRefusal {
+  /** Decodes a user's JWT, whose account the caller resolves before calling user(). Returns a refusal if it
+   *  names no valid, allowed account. Nothing is verified, and a client can name any account, so the caller
+   *  must limit the rate of lookups. */
+  readUser(userJwt: string): PresentedUser | JwtRefusal {
     const read = readClaims(userJwt, "user");
     if (isRefusal(read)) return read;
     const account = accountOf(read.claims);
     if (!isPublicKey(account, "account")) {
       return refuse("account-unknown", `${quoted(account)} is not an account public key`);
     }
-    return this.#isPinned(account) ? account : notPinned(account);
+    return this.#isPinned(account) ? { ...read, account } : notPinned(account);
   }
 
   /** Makes the checks of a login that need no account, and returns a refusal or null. Call it before fetching
    *  the account. If the JWT sets no permissions or limits, the nonce's signature is checked only later: the
    *  account may have a scoped signing key that makes the JWT a bearer token, which needs no signature. */
-  earlyRefusal(text: string, nonce: string, signature: string): JwtRefusal | null {
-    const read = readClaims(text, "user");
-    if (isRefusal(read)) return read;
-    const { jwt, claims } = read;
+  earlyRefusal({ jwt, claims }: PresentedUser, nonce: string, signature: string): JwtRefusal | null {
     if (!isSigned(jwt)) return unsigned(jwt);
     const { subject, rights, setsRights } = claims;
     const mustSign = !rights.bearer && setsRights;
@@ -178,10 +183,7 @@ export class Trust {
   }
 
   /** Validates a user's login. `account` is a result of account(). */
-  user(text: string, account: AccountClaims, login: LoginAttempt): UserLogin | JwtRefusal {
-    const read = readClaims(text, "user");
-    if (isRefusal(read)) return read;
-    const { jwt, claims } = read;
+  user({ jwt, claims }: PresentedUser, account: AccountClaims, login: LoginAttempt): UserLogin | JwtRefusal {
     const accountRefusal = this.#accountRefusal(claims, account);
     if (accountRefusal !== null) return accountRefusal;
     if (!isSigned(jwt)) return unsigned(jwt);

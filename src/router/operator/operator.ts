@@ -7,7 +7,7 @@ import type { AccountClaims } from "../../access/jwt/claims.ts";
 import { isPublicKey } from "../../access/jwt/nkey.ts";
 import { isRefusal, isUnreadable, type RefusalCode } from "../../access/jwt/refusal.ts";
 import type { Stored } from "../../access/jwt/resolver-store.ts";
-import { Trust } from "../../access/jwt/trust.ts";
+import { type PresentedUser, Trust } from "../../access/jwt/trust.ts";
 import { connectionLimits, defaultPermissions } from "../../access/jwt/user-login.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
 import { Kind } from "../../connection/session/kind.ts";
@@ -190,18 +190,19 @@ export class Operator {
 
   login(credentials: Credentials, from: AccountMember): LoginResult {
     let { jwt } = credentials;
-    let key = this.#trust.issuerAccountOf(jwt);
+    let presented = this.#trust.readUser(jwt);
     const sentinel = this.core.options.accounts.operator?.sentinel ?? null;
-    if (sentinel !== null && typeof key !== "string" && isUnreadable(key)) {
+    if (sentinel !== null && isRefusal(presented) && isUnreadable(presented)) {
       jwt = sentinel;
-      key = this.#trust.issuerAccountOf(jwt);
+      presented = this.#trust.readUser(jwt);
     }
     if (jwt === "") return null;
-    if (typeof key !== "string") return this.#refused(from, `user JWT rejected: ${key.text}`);
+    if (isRefusal(presented)) return this.#refused(from, `user JWT rejected: ${presented.text}`);
+    const key = presented.account;
     const claims = this.#claims(key);
-    if (claims === null) return this.#awaitAccount(key, { jwt, sig: credentials.sig }, from);
+    if (claims === null) return this.#awaitAccount(presented, credentials.sig, from);
     const nowSeconds = this.#nowSeconds();
-    const user = this.#trust.user(jwt, claims, {
+    const user = this.#trust.user(presented, claims, {
       nonce: from.nonce,
       signature: credentials.sig,
       connectionType: connectionTypeOf(from),
@@ -343,9 +344,10 @@ export class Operator {
 
   /** Makes the login wait while its account is fetched. Any client can name any account, so waiting logins
    *  and the fetches that they cause are limited by source address. */
-  #awaitAccount(key: string, { jwt, sig }: { jwt: string; sig: string }, from: AccountMember): LoginResult {
+  #awaitAccount(user: PresentedUser, signature: string, from: AccountMember): LoginResult {
+    const key = user.account;
     if (!this.#canFetch(key) || this.#isMissing(key)) return this.#refused(from, `account ${key} is unknown`);
-    const refusal = this.#trust.earlyRefusal(jwt, from.nonce, sig);
+    const refusal = this.#trust.earlyRefusal(user, from.nonce, signature);
     if (refusal !== null) return this.#refused(from, refusal.text);
     const { ip } = from.remote;
     const mayWait = this.#waiting.take(ip);

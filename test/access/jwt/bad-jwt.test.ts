@@ -159,7 +159,7 @@ describe("rejected because of damage", () => {
       expect(asUser(signed(home.keys, { ...claimsOf(), iss: bad }))).toBe("account-unknown");
       expect(asUser(signed(home.keys, claimsOf({ issuer_account: bad })))).toBe("account-unknown");
       expect(asUser(signed(home.keys, { ...claimsOf(), sub: bad }))).toBe("malformed");
-      const named = trust.issuerAccountOf(signed(home.keys, claimsOf({ issuer_account: bad })));
+      const named = trust.readUser(signed(home.keys, claimsOf({ issuer_account: bad })));
       expect(named).toMatchObject({ code: "account-unknown" });
       expect(asAccount(await accountJwt(home.keys, { signing_keys: [bad] }))).toBe("malformed");
     }
@@ -169,7 +169,7 @@ describe("rejected because of damage", () => {
     fc.assert(
       fc.property(fc.string(), (text) => {
         expect(isRefusal(readClaims(text, "user"))).toBe(true);
-        expect(trust.issuerAccountOf(text)).toMatchObject({ code: "malformed" });
+        expect(trust.readUser(text)).toMatchObject({ code: "malformed" });
       }),
     );
   });
@@ -197,7 +197,7 @@ describe("claims with any content", () => {
       fc.property(members, fc.constantFrom("user", "account", "operator"), (nats, type) => {
         const jwt = signed(operator, { sub: publicKey(home.keys), nats: { ...nats, type, version: 2 } });
         trust.account(jwt, NOW);
-        trust.issuerAccountOf(jwt);
+        trust.readUser(jwt);
         operatorOf(jwt);
         login({ ...bob, jwt: signed(home.keys, claimsOf(nats as object)) }, home.claims);
       }),

@@ -4,7 +4,7 @@ import { encodeAccount, encodeOperator, encodeUser } from "@nats-io/jwt";
 import { createAccount, createOperator, createUser, type KeyPair } from "@nats-io/nkeys";
 import type { AccountClaims } from "../../../src/access/jwt/claims.ts";
 import { signNonce } from "../../../src/access/jwt/nkey.ts";
-import type { JwtRefusal } from "../../../src/access/jwt/refusal.ts";
+import { isRefusal, type JwtRefusal } from "../../../src/access/jwt/refusal.ts";
 import { operatorOf, Trust } from "../../../src/access/jwt/trust.ts";
 import type { LoginAttempt, UserLogin } from "../../../src/access/jwt/user-login.ts";
 import { granted } from "./corpus.ts";
@@ -58,7 +58,9 @@ export function login(
   more: Partial<LoginAttempt> = {},
 ): UserLogin | JwtRefusal {
   const signature = signNonce(seedOf(keys), NONCE);
-  return trust.user(jwt, claims, {
+  const presented = trust.readUser(jwt);
+  if (isRefusal(presented)) return presented;
+  return trust.user(presented, claims, {
     ...{ nonce: NONCE, signature, connectionType: "STANDARD", sourceIp: "127.0.0.1", nowSeconds: NOW },
     ...more,
   });

@@ -21,7 +21,7 @@ describe("the login of a user", () => {
       ...{ publish: null, subscribe: null, allowResponses: null, expiresAt: in60, usesDefaults: true },
       ...{ limits: { subs: -1, payload: -1, data: -1 }, issuer: publicKey(home.keys), bearer: false },
     });
-    expect(trust.issuerAccountOf(bob.jwt)).toBe(publicKey(home.keys));
+    expect(trust.readUser(bob.jwt)).toMatchObject({ account: publicKey(home.keys) });
   });
 
   test("with response permissions can answer once within two minutes by default, and not publish", async () => {
@@ -217,10 +217,10 @@ describe("trusted keys", () => {
       pinnedAccounts: [publicKey(pinned.keys)],
     });
     const asked = [];
-    for (const home of [pinned, system, other]) asked.push(only.issuerAccountOf((await user(home.keys)).jwt));
+    for (const home of [pinned, system, other]) asked.push(only.readUser((await user(home.keys)).jwt));
     expect(asked).toEqual([
-      publicKey(pinned.keys),
-      publicKey(system.keys),
+      expect.objectContaining({ account: publicKey(pinned.keys) }),
+      expect.objectContaining({ account: publicKey(system.keys) }),
       expect.objectContaining({ code: "not-pinned" }),
     ]);
     const attempt = {
@@ -230,7 +230,9 @@ describe("trusted keys", () => {
       sourceIp: "",
       nowSeconds: NOW,
     } as const;
-    expect(codeOf(only.user((await user(other.keys)).jwt, other.claims, attempt))).toBe("not-pinned");
+    expect(
+      codeOf(only.user(granted(trust.readUser((await user(other.keys)).jwt)), other.claims, attempt)),
+    ).toBe("not-pinned");
   });
 
   test("an operator JWT is read with and without a header and footer", async () => {

@@ -75,14 +75,13 @@ const CODES: Record<string, string> = {
  *  one. */
 function login(run: Run, attempt: Attempt): object {
   const trust = trustOf(run);
-  const name = trust.issuerAccountOf(attempt.jwt);
-  if (typeof name !== "string") return name;
+  const presented = trust.readUser(attempt.jwt);
+  if (isRefusal(presented)) return presented;
+  const name = presented.account;
   const jwt = run.accounts[name];
   if (jwt === undefined) return { code: "account-unknown", text: "" };
   const account = trust.account(jwt, attempt.nowSeconds, name);
-  return isRefusal(account)
-    ? account
-    : trust.user(attempt.jwt, account, { ...attempt, sourceIp: "127.0.0.1" });
+  return isRefusal(account) ? account : trust.user(presented, account, { ...attempt, sourceIp: "127.0.0.1" });
 }
 
 function mayDo({ publish, subscribe }: UserLogin, probe: string): boolean {
