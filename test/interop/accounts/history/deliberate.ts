@@ -177,17 +177,20 @@ export const DELIBERATE: readonly Deliberate[] = [
     ends: () => true,
   },
   {
-    // Once nats-server has removed the file, an older JWT from its preload or its peer may take its place.
+    // Once nats-server has removed the file, an older JWT or tombstone from its preload or its peer may take
+    // its place.
     title: "A resolver keeps the file of an expired JWT",
     explains: (difference) => {
       const { key, ourState } = difference;
       // The other resolver may then get that older JWT from nats-server.
       const isPassedOn = difference.ours === NOTHING && key.endsWith(".jwt at remote");
-      const atTested = isPassedOn ? key.replace(/remote$/, "tested") : key;
+      const atTested = (isPassedOn ? key.replace(/remote$/, "tested") : key).replace(".deleted", "");
       const file = `file <${accountOf(atTested)}>.jwt at tested`;
       const [kept, theirs] = [ourState.get(file), difference.state.get(file)];
       const isRemoved = hasExpired(kept) && (theirs === undefined || issuedOf(theirs) < issuedOf(kept));
       if (isPassedOn) return isRemoved && difference.theirs === theirs;
+      if (key.includes(".deleted"))
+        return isRemoved && difference.ours === NOTHING && issuedOf(difference.theirs) < issuedOf(kept);
       return isRemoved && (key === file || (theirs !== undefined && lacksLink(difference)));
     },
     ends: () => true,
