@@ -1,6 +1,7 @@
 // Transfers of JetStream that fill the link between two regions, with TLS and the defaults: over sidecars,
 // and over the leaf node connections of the nats-servers themselves. Another account sends requests.
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import { describeKind } from "../../test/lab/member.ts";
 import { whyNoNatsCli } from "../../test/lab/tools/nats-cli.ts";
 import { ROUND_TRIP_MILLIS, startCongestedLink } from "../../test/lab/topology/congested-link.ts";
@@ -9,7 +10,6 @@ import { whyNoWanWorld } from "../../test/lab/topology/wan-world.ts";
 import * as transfers from "../../test/lab/traffic/transfers.ts";
 import { memoryOf } from "../../test/lab/usage.ts";
 import { progress } from "../lib/progress.ts";
-import { figureText } from "../lib/ratios.ts";
 import { leaveOutIf, type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { tableFor } from "../lib/table.ts";
 

@@ -1,8 +1,8 @@
 // Measures large deployments of Isthmus and of nats-server: what one server needs to start, to be scraped, to
 // lose a region and to fail over.
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import { progress } from "../lib/progress.ts";
-import { figureText } from "../lib/ratios.ts";
 import { checkOnly, type Report, type SuiteOptions } from "../lib/report.ts";
 import { grouped, type Side, tableFor } from "../lib/table.ts";
 import { sizes } from "./sizes.ts";

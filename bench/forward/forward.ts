@@ -1,8 +1,9 @@
 // Measures one hop: what it costs a server to forward a message between a gateway and clients or leaf nodes.
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import { latencyOf } from "../lib/histogram.ts";
 import { progress } from "../lib/progress.ts";
-import { figureText, spreadText } from "../lib/ratios.ts";
+import { spreadText } from "../lib/ratios.ts";
 import {
   type Both,
   type Report,

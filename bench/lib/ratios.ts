@@ -1,5 +1,6 @@
 // One figure of both systems with its ratio, and the formats of figures.
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import type { Spread } from "./stats.ts";
 import { tableFor } from "./table.ts";
 
@@ -38,15 +39,6 @@ export function ratiosTable(ratios: readonly Ratio[], isMarkdown: boolean): stri
   ]);
   const head = ["figure", "nats-server", "Isthmus", "unit", "ratio", "range"];
   return tableFor(isMarkdown)(head, rows, ["left", "right", "right", "left", "right", "right"]);
-}
-
-/** Three significant digits, with thousands separators. */
-export function figureText(value: number | null): string {
-  if (value === null) return "–";
-  if (value === 0) return "0";
-  const size = Math.abs(value);
-  if (size >= 100) return Math.round(value).toLocaleString("en-US");
-  return value.toFixed(size >= 10 ? 1 : size >= 0.1 ? 2 : 3);
 }
 
 /** The lowest and highest ratio, with at most two decimals so that they fit the summary's column. */

@@ -1,6 +1,7 @@
 // What a suite gets from the command line, and what it returns. Reports are plain JSON.
 
 import type { Machine } from "./machine.ts";
+import type { Ratio } from "./ratios.ts";
 import type { Spread } from "./stats.ts";
 
 export interface Both<T> {
@@ -37,6 +38,7 @@ export interface Report<Figures = unknown> {
   /** The same for programs, in a shape of the suite's own. */
   readonly figures: Figures;
   readonly summary?: readonly Section[];
+  readonly answer?: AnsweredQuestion;
   readonly series?: readonly Series[];
   /** Cases whose warm-up reached its limit before the JIT compiler was quiet. */
   readonly unsettled?: readonly string[];
@@ -63,6 +65,17 @@ export function leaveOutIf(why: string | undefined): void {
 export function endedBy(what: string, error: Error): Pick<Report, "leftOut" | "failures"> {
   if (error instanceof Unavailable) return { leftOut: [{ what, why: error.message }], failures: [] };
   return { failures: [error.message] };
+}
+
+/** One of the questions of the default run, and the figures that answer it. */
+export interface AnsweredQuestion {
+  /** The heading, such as "What does a box carry?" */
+  readonly question: string;
+  /** Whole sentences that say what was deployed, and what Isthmus is compared with. */
+  readonly setup: string;
+  /** Each name says in plain words what the load was and what was measured. */
+  readonly rows: readonly Ratio[];
+  readonly notes?: readonly string[];
 }
 
 /** A part of the first screen. */

@@ -1,10 +1,11 @@
 // What a slow, metered or interrupted link between two regions does to messages. Both ends run the same
 // program: two nats-servers, and beside them two Isthmus servers, each pair with a link of its own.
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import { describeKind, type Kind } from "../../test/lab/member.ts";
 import { DELAY_MILLIS, NATS } from "../../test/lab/topology/link-world.ts";
 import { progress } from "../lib/progress.ts";
-import { figureText, type Ratio, ratioOf } from "../lib/ratios.ts";
+import { type Ratio, ratioOf } from "../lib/ratios.ts";
 import { type Report, type Series, type SuiteOptions, selected } from "../lib/report.ts";
 import { tableFor } from "../lib/table.ts";
 import type { Measured } from "./measured.ts";

@@ -1,6 +1,7 @@
 // The rows of the table: what happens to the network, and what is measured meanwhile.
 
 import { randomBytes } from "node:crypto";
+import { figureText } from "../../src/cli/load/chart.ts";
 import { during } from "../../test/lab/faults/faults.ts";
 import {
   blackHole,
@@ -15,7 +16,6 @@ import { ageMillis, deliveryOf, totalOf } from "../../test/lab/traffic/delivery.
 import type { Flow } from "../../test/lab/traffic/flow.ts";
 import { Load, type Offer } from "../../test/lab/traffic/load.ts";
 import type { Site } from "../../test/lab/wan/wan.ts";
-import { figureText } from "../lib/ratios.ts";
 import { grouped } from "../lib/table.ts";
 
 /** One cell of the table. */

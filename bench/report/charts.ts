@@ -1,23 +1,7 @@
 // Groups the series of all suites into plots and scales their axes, for both the HTML page and the SVG files.
 
+import type { Chart } from "../../src/cli/load/chart.ts";
 import type { Series, WholeReport } from "../lib/report.ts";
-
-export interface Line {
-  readonly name: string;
-  /** Points for the plot: x on the scale of the chart, y unchanged. */
-  readonly points: readonly (readonly [x: number, y: number])[];
-}
-
-export interface Chart {
-  readonly title: string;
-  readonly unit: string;
-  readonly xUnit: string;
-  /** Labels of the x axis, at positions on its scale. Empty for a linear axis, which has automatic labels. */
-  readonly ticks: readonly (readonly [x: number, name: string])[];
-  /** Whether y is logarithmic, because otherwise only the largest values would be visible. */
-  readonly isLog: boolean;
-  readonly lines: readonly Line[];
-}
 
 const TITLE_END = ": ";
 /** The ratio of the largest to the smallest value from which on y is logarithmic. */

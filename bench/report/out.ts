@@ -2,10 +2,10 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
+import { lineChart } from "../../src/cli/load/chart.ts";
 import type { WholeReport } from "../lib/report.ts";
 import { chartsOf } from "./charts.ts";
 import { pageOf } from "./page.ts";
-import { lineChart } from "./svg.ts";
 
 const OUT = join(import.meta.dir, "../out");
 

@@ -2,11 +2,11 @@
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { type Chart, COLORS } from "../../src/cli/load/chart.ts";
 import type { WholeReport } from "../lib/report.ts";
-import { type Chart, chartsOf } from "./charts.ts";
+import { chartsOf } from "./charts.ts";
 import { escaped, scriptJson } from "./escape.ts";
 import { baselineOf, cellsOf, footer, HEAD, heading, LEGEND, notesOf } from "./summary.ts";
-import { COLOURS } from "./svg.ts";
 
 const UPLOT = join(import.meta.dir, "../../node_modules/uplot/dist");
 
@@ -42,7 +42,7 @@ export function alignedOf({ title, unit, xUnit, ticks, isLog, lines }: Chart): o
     const byX = new Map(points);
     return xs.map((x) => byX.get(x) ?? null);
   });
-  const series = lines.map(({ name }, index) => ({ label: name, stroke: COLOURS[index % COLOURS.length] }));
+  const series = lines.map(({ name }, index) => ({ label: name, stroke: COLORS[index % COLORS.length] }));
   return { title, unit, xUnit, ticks, isLog, series, data: [xs, ...ys] };
 }
 

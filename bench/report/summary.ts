@@ -1,7 +1,8 @@
 // The first screen of a run: a summary in at most 110 columns. The HTML page opens with the same.
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import { machineText } from "../lib/machine.ts";
-import { figureText, rangeText } from "../lib/ratios.ts";
+import { rangeText } from "../lib/ratios.ts";
 import { failuresOf, type Section, type SummaryRow, type WholeReport } from "../lib/report.ts";
 
 const UNITS = ["per second", "p99 ms", "CPU µs"];

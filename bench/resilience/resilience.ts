@@ -1,6 +1,7 @@
 // Boxes and pairs of sidecars under congestion and faults, next to nats-servers in their place. The controls
 // are those of docs/develop/compare.md.
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import type { Statusz } from "../../src/monitoring/api/shapes/statusz.ts";
 import { describeKind } from "../../test/lab/member.ts";
 import { monitor } from "../../test/lab/monitoring/endpoints.ts";
@@ -10,7 +11,6 @@ import { whyNoWanWorld } from "../../test/lab/topology/wan-world.ts";
 import { sum } from "../../test/lab/traffic/delivery.ts";
 import { memoryOf } from "../../test/lab/usage.ts";
 import { progress } from "../lib/progress.ts";
-import { figureText } from "../lib/ratios.ts";
 import { leaveOutIf, type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { isthmus, NATS_LINE } from "../lib/systems.ts";
 import { grouped, tableFor } from "../lib/table.ts";

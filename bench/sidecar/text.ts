@@ -1,6 +1,7 @@
 // The tables and plots of the sidecar suite.
 
-import { figureText, spreadText } from "../lib/ratios.ts";
+import { figureText } from "../../src/cli/load/chart.ts";
+import { spreadText } from "../lib/ratios.ts";
 import type { Section, Series, SummaryRow } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
 import { grouped, type Side, tableFor } from "../lib/table.ts";

@@ -2,8 +2,9 @@
 // gateways, leaf nodes and a minimal relay. The second one adds the stages of a tunnel to that relay one at a
 // time, and the third one says how much one tunnel can carry.
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import type { Content } from "../lib/payloads.ts";
-import { figureText, spreadText } from "../lib/ratios.ts";
+import { spreadText } from "../lib/ratios.ts";
 import { checkOnly, type Report, type SuiteOptions } from "../lib/report.ts";
 import { type Spread, spread } from "../lib/stats.ts";
 import { isthmus } from "../lib/systems.ts";

@@ -1,10 +1,10 @@
 // Measures the counting of traffic by subject: how far its rows are from the truth, how much memory they
 // take, and what `count_traffic` adds to the CPU time of one hop.
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import { forwardCases } from "../forward/cases.ts";
 import { measure } from "../forward/measure.ts";
 import { progress } from "../lib/progress.ts";
-import { figureText } from "../lib/ratios.ts";
 import { checkOnly, type Report, type SuiteOptions } from "../lib/report.ts";
 import { spread } from "../lib/stats.ts";
 import { oneCorePair } from "../lib/systems.ts";

@@ -1,7 +1,8 @@
 // Calculates ratios, plots and lost messages from the samples of a case.
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import type { Interval, Latency } from "../lib/live.ts";
-import { figureText, type Ratio, ratioOf } from "../lib/ratios.ts";
+import { type Ratio, ratioOf } from "../lib/ratios.ts";
 import type { Both, Section, Series, SummaryRow } from "../lib/report.ts";
 import { pairedRatio, spread } from "../lib/stats.ts";
 import { both, TITLES } from "../lib/systems.ts";

@@ -2,9 +2,9 @@
 // are in west. Its new consumers are in its own region, but need the meta leader, which is in west.
 
 import { AckPolicy, jetstreamManager } from "@nats-io/jetstream";
+import { figureText } from "../../src/cli/load/chart.ts";
 import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { reaches } from "../../test/lab/traffic/messages.ts";
-import { figureText } from "../lib/ratios.ts";
 import type { Both } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
 import { none, type Row } from "./case.ts";

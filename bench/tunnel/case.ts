@@ -1,8 +1,8 @@
 // What a case of the tunnel suite gets, and the rows of the table that it returns.
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import type { Delivery } from "../../test/lab/traffic/delivery.ts";
 import type { Fared } from "../../test/lab/traffic/watched.ts";
-import { figureText } from "../lib/ratios.ts";
 import {
   type Both,
   type Report,

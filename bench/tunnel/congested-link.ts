@@ -1,13 +1,13 @@
 // One tenant fills the link of a super-cluster with one JetStream. What happens to an application of the same
 // or of another tenant, to the meta group, and to the messages of the tenant itself?
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import type { Member } from "../../test/lab/member.ts";
 import { countedAt } from "../../test/lab/monitoring/endpoints.ts";
 import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { type Delivery, totalOf } from "../../test/lab/traffic/delivery.ts";
 import { memoryOf } from "../../test/lab/usage.ts";
 import { whyNoWan } from "../../test/lab/wan/wan.ts";
-import { figureText } from "../lib/ratios.ts";
 import type { Both, Section, Series, SuiteOptions } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
 import {

@@ -2,8 +2,9 @@
 // delay, beside the same two nats-servers with plain gateways. Messages and rounds are those of the sidecar
 // suite. The suite `throughput` measures the cost at the maximum rate.
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import { progress } from "../lib/progress.ts";
-import { figureText, spreadText } from "../lib/ratios.ts";
+import { spreadText } from "../lib/ratios.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import { type Spread, spread } from "../lib/stats.ts";
 import { isthmus, natsServer, withJitLog } from "../lib/systems.ts";

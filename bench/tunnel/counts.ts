@@ -2,8 +2,8 @@
 // their sources, with counts-probe.ts and without garbage collection, so that the heap only grows.
 
 import { join } from "node:path";
+import { figureText } from "../../src/cli/load/chart.ts";
 import type { Member } from "../../test/lab/member.ts";
-import { figureText } from "../lib/ratios.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import { isthmus } from "../lib/systems.ts";
 import type { Case, Outcome, Row } from "./case.ts";

@@ -1,13 +1,13 @@
 // One publisher sends far more than the link carries. Do its messages keep their order, how many are lost,
 // how soon is the connection of its server usable again, and do other tenants suffer?
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import { monitor } from "../../test/lab/monitoring/endpoints.ts";
 import { outbound } from "../../test/lab/monitoring/gatewayz.ts";
 import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { type Delivery, deliveryOf } from "../../test/lab/traffic/delivery.ts";
 import { Flow } from "../../test/lab/traffic/flow.ts";
 import { until } from "../../test/lab/wait.ts";
-import { figureText } from "../lib/ratios.ts";
 import type { Both, SuiteOptions } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
 import { type Application, application, callRows, TIMEOUT_MILLIS } from "./application.ts";

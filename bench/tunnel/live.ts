@@ -4,10 +4,10 @@
 
 import { randomBytes } from "node:crypto";
 import { AckPolicy, type JetStreamManager } from "@nats-io/jetstream";
+import { figureText } from "../../src/cli/load/chart.ts";
 import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { deliveryOf, type Fate, sum } from "../../test/lab/traffic/delivery.ts";
 import { until } from "../../test/lab/wait.ts";
-import { figureText } from "../lib/ratios.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
 import { application, callRows, p99Row, TIMEOUT_MILLIS } from "./application.ts";

@@ -2,11 +2,11 @@
 // soon?
 
 import type { NatsConnection } from "@nats-io/transport-node";
+import { figureText } from "../../src/cli/load/chart.ts";
 import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { sum } from "../../test/lab/traffic/delivery.ts";
 import { reaches } from "../../test/lab/traffic/messages.ts";
 import { until } from "../../test/lab/wait.ts";
-import { figureText } from "../lib/ratios.ts";
 import type { Both, SuiteOptions } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
 import { type Case, type Loss, lostRow, type Outcome, type Row, together } from "./case.ts";

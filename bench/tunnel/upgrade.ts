@@ -1,9 +1,9 @@
 // An upgrade restarts the tunnel of one host, but not its nats-server. What does that cost the clients of
 // that host? Plain gateways have no such step, so there is nothing to compare with.
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import type { Delivery } from "../../test/lab/traffic/delivery.ts";
 import { Flow, type FlowKind } from "../../test/lab/traffic/flow.ts";
-import { figureText } from "../lib/ratios.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import { application, failedText } from "./application.ts";
 import type { Case, Outcome, Row } from "./case.ts";

@@ -1,10 +1,10 @@
 // What the same events in JSON take on the WAN, in one account and spread over many. The second `--isthmus`
 // is the baseline. The systems take turns, since a busy processor makes larger packets.
 
+import { figureText } from "../../src/cli/load/chart.ts";
 import { sum } from "../../test/lab/traffic/delivery.ts";
 import { until } from "../../test/lab/wait.ts";
 import { payloadOf } from "../lib/payloads.ts";
-import { figureText } from "../lib/ratios.ts";
 import type { Both, SuiteOptions } from "../lib/report.ts";
 import { isthmus } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";

@@ -6,7 +6,7 @@ import { chartsOf } from "../../bench/report/charts.ts";
 import { escaped, scriptJson } from "../../bench/report/escape.ts";
 import { alignedOf, pageOf } from "../../bench/report/page.ts";
 import { summaryText } from "../../bench/report/summary.ts";
-import { lineChart } from "../../bench/report/svg.ts";
+import { lineChart } from "../../src/cli/load/chart.ts";
 
 const ROW: SummaryRow = {
   name: "events",

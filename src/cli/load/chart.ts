@@ -1,8 +1,25 @@
-// Charts as SVG for the README and the docs, where no scripts run.
+// Draws charts as SVG, for the reports of the load test and of the benchmarks.
 
-import { figureText } from "../lib/ratios.ts";
-import type { Chart } from "./charts.ts";
-import { escaped } from "./escape.ts";
+import { escaped } from "./html.ts";
+
+export interface Line {
+  readonly name: string;
+  /** A CSS color. By default, the lines take those of COLORS in turn. */
+  readonly color?: string;
+  /** Points for the plot: x on the scale of the chart, y unchanged. */
+  readonly points: readonly (readonly [x: number, y: number])[];
+}
+
+export interface Chart {
+  readonly title: string;
+  readonly unit: string;
+  readonly xUnit: string;
+  /** Labels of the x axis, at positions on its scale. Empty for a linear axis, which has automatic labels. */
+  readonly ticks: readonly (readonly [x: number, name: string])[];
+  /** Whether y is logarithmic, because otherwise only the largest values would be visible. */
+  readonly isLog: boolean;
+  readonly lines: readonly Line[];
+}
 
 const WIDTH = 760;
 const HEIGHT = 340;
@@ -11,8 +28,8 @@ const RIGHT = 170;
 const TOP = 40;
 const BOTTOM = 46;
 const TICKS = 5;
-/** Distinguishable also with red-green colour blindness. */
-export const COLOURS = ["#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#555555"] as const;
+/** Distinguishable also with red-green color blindness. */
+export const COLORS = ["#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#555555"] as const;
 
 /** Follows the reader's theme, as the page around the picture does. */
 const STYLE = `<style>
@@ -45,17 +62,17 @@ export function lineChart({ title, unit, xUnit, ticks, isLog, lines }: Chart): s
     `<path d="M${LEFT} ${at(down(value))}H${WIDTH - RIGHT}" class="grid"/>`,
     words(LEFT - 8, down(value) + 4, figureText(value), "end"),
   ]);
-  const drawn = lines.map(({ name, points: own }, index) => {
-    const colour = COLOURS[index % COLOURS.length]!;
+  const drawn = lines.map(({ name, points: own, color: chosen }, index) => {
+    const color = chosen ?? COLORS[index % COLORS.length]!;
     const path = own
       .filter(([, value]) => !isLog || value > 0)
       .map(([left, value]) => `${at(across(left))},${at(down(value))}`)
       .join(" ");
     const key = TOP + 12 + index * 20;
     return [
-      `<polyline points="${path}" fill="none" stroke="${colour}" stroke-width="2"/>`,
+      `<polyline points="${path}" fill="none" stroke="${color}" stroke-width="2"/>`,
       `<line x1="${WIDTH - RIGHT + 14}" x2="${WIDTH - RIGHT + 34}" y1="${key}" y2="${key}" ` +
-        `stroke="${colour}" stroke-width="3"/>`,
+        `stroke="${color}" stroke-width="3"/>`,
       words(WIDTH - RIGHT + 40, key + 4, name, "start"),
     ];
   });
@@ -68,6 +85,15 @@ export function lineChart({ title, unit, xUnit, ticks, isLog, lines }: Chart): s
     words(LEFT - 8, TOP - 8, unit, "end"),
     ...drawn.flat(),
   ]);
+}
+
+/** Three significant digits, with thousands separators. */
+export function figureText(value: number | null): string {
+  if (value === null) return "–";
+  if (value === 0) return "0";
+  const size = Math.abs(value);
+  if (size >= 100) return Math.round(value).toLocaleString("en-US");
+  return value.toFixed(size >= 10 ? 1 : size >= 0.1 ? 2 : 3);
 }
 
 function picture(height: number, title: string, parts: readonly string[]): string {
