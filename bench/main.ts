@@ -36,9 +36,6 @@ options
 
 ${SIDECAR_HELP}
 
-options of targets
-  --rounds N, --seconds N, --isthmus PATH  as for sidecar, but with 9 rounds
-
 options of scale
   --rounds N, --seconds N, --isthmus PATH  by default, 3 rounds of 2 s with this source tree
 

@@ -15,7 +15,6 @@ import { run as resilience } from "./resilience/resilience.ts";
 import { run as rest } from "./rest/rest.ts";
 import { run as scale } from "./scale/scale.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
-import { run as targets } from "./targets/targets.ts";
 import { run as throughput } from "./throughput/throughput.ts";
 import { run as traffic } from "./traffic/traffic.ts";
 import { run as transition } from "./transition/transition.ts";
@@ -26,7 +25,6 @@ type Suite = readonly [run: (options: SuiteOptions) => Promise<Report>, summary:
 export const SUITES: Readonly<Record<string, Suite>> = {
   transition: [transition, "accounts that switch to interest-only, with and without live traffic"],
   sidecar: [sidecar, "the whole path between two clusters, as it is deployed"],
-  targets: [targets, "the five CPU targets for sidecars and mode transitions"],
   tunnel: [tunnel, "a super-cluster with and without tunnels: congested link, outages, cost; needs root"],
   throughput: [throughput, "tunnels on a fast link, beside gateways, leaf nodes and a relay; needs root"],
   forward: [forward, "one hop between a gateway and clients or leaf nodes"],

@@ -12,11 +12,8 @@ import { Rounds } from "./rounds.ts";
 import { type Selection, selectionOf } from "./selection.ts";
 import { seriesOf, summaryOf, textOf } from "./text.ts";
 
-export function run(options: SuiteOptions): Promise<Report> {
-  return runSelection(selectionOf(options), options.markdown);
-}
-
-export async function runSelection(selection: Selection, isMarkdown: boolean): Promise<Report<MixResult[]>> {
+export async function run(options: SuiteOptions): Promise<Report> {
+  const selection = selectionOf(options);
   const results: MixResult[] = [];
   const failures: string[] = [];
   for (const one of selection.variants) {
@@ -29,7 +26,7 @@ export async function runSelection(selection: Selection, isMarkdown: boolean): P
   const why = whyNoWan();
   const notes = why === undefined ? [] : [`The WAN is a proxy, not a real round trip: ${why}.`];
   return {
-    text: [textOf(results, selection.method, isMarkdown), ...notes].join("\n"),
+    text: [textOf(results, selection.method, options.markdown), ...notes].join("\n"),
     figures: results,
     summary: summaryOf(results, notes[0]),
     series: results.flatMap(seriesOf),

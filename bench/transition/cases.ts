@@ -60,7 +60,7 @@ function remotesOf(lines: number): number {
   return lines >= 100_000 ? FEW_REMOTES : REMOTES;
 }
 
-export function receiving(accounts: number, subjects: number, live?: "known account" | "new account"): Case {
+function receiving(accounts: number, subjects: number, live?: "known account" | "new account"): Case {
   const name = `receive ${shapeOf(accounts, subjects)}${live === undefined ? "" : `, live, ${live}`}`;
   return {
     name,

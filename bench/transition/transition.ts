@@ -8,7 +8,7 @@ import { World } from "../../test/lab/topology/world.ts";
 import { quiet } from "../../test/lab/usage.ts";
 import { pinning } from "../lib/machine.ts";
 import { progress } from "../lib/progress.ts";
-import { type Ratio, ratiosTable } from "../lib/ratios.ts";
+import { ratiosTable } from "../lib/ratios.ts";
 import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import {
   ONE_CORE_BASELINE,
@@ -35,11 +35,8 @@ const METHOD = [
   "range: the lowest and highest ratio of the alternating rounds, if there were several.",
 ];
 
-export function run(options: SuiteOptions): Promise<Report> {
-  return runCases(selected(transitionCases(options.quick), options.only), options);
-}
-
-export async function runCases(cases: readonly Case[], options: SuiteOptions): Promise<Report<Ratio[]>> {
+export async function run(options: SuiteOptions): Promise<Report> {
+  const cases = selected(transitionCases(options.quick), options.only);
   const [systems, warmUpMillisMax] = [oneCorePair(options), warmUpMillisOf(options)];
   const results: CaseResult[] = [];
   const failures: string[] = [];

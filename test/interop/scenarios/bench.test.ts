@@ -44,13 +44,9 @@ function expectOneScreen({ report, code }: Awaited<ReturnType<typeof bench>>, ro
 
 testUnless(
   missing,
-  "the mode transition and one hop have a ratio, and a target has a verdict",
+  "the mode transition and one hop have a ratio",
   async () => {
-    const target = await bench("targets", "--only", "transitions");
-    expectOneScreen(target, 1);
-    expect(target.report.suites[0]!.text).toMatch(
-      /accounts +≥ 4\.0 +[\d.]+ \[[\d.]+–[\d.]+\] (holds|MISSED)/,
-    );
+    expectOneScreen(await bench("transition", "--only", "receive 1,000"), 1);
     expectOneScreen(await bench("transition", "--only", "move"), 1);
     expectOneScreen(await bench("forward", "--only", "TLS"), 1);
   },
