@@ -16,7 +16,6 @@ import { run as rest } from "./rest/rest.ts";
 import { run as scale } from "./scale/scale.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
 import { run as throughput } from "./throughput/throughput.ts";
-import { run as traffic } from "./traffic/traffic.ts";
 import { run as transition } from "./transition/transition.ts";
 import { run as tunnel } from "./tunnel/tunnel.ts";
 
@@ -28,7 +27,6 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   tunnel: [tunnel, "a super-cluster with and without tunnels: congested link, outages, cost; needs root"],
   throughput: [throughput, "tunnels on a fast link, beside gateways, leaf nodes and a relay; needs root"],
   forward: [forward, "one hop between a gateway and clients or leaf nodes"],
-  traffic: [traffic, "the counting of traffic by subject: its accuracy, memory and CPU time"],
   link: [link, "a slow, metered or interrupted link between two regions"],
   bulk: [bulk, "objects, mirrors and other transfers of JetStream over a congested link; needs root"],
   network: [network, "loss, a large buffer and outages of a packet network; needs root"],
@@ -44,7 +42,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
 export const FIRST_SUITES = ["transition", "sidecar", "tunnel", "forward"];
 
 /** The suites that can measure Isthmus without a nats-server. */
-const STANDALONE_SUITES = ["transition", "forward", "traffic"];
+const STANDALONE_SUITES = ["transition", "forward"];
 
 /** If a suite fails or is left out, the others go on. Throws for an unknown name. */
 export async function runSuites(names: readonly string[], options: SuiteOptions): Promise<WholeReport> {

@@ -94,7 +94,7 @@ class Run {
     const { spec } = this;
     const tls = spec.tls === undefined ? null : new Authority(this.#world.dir, "bench").tls("both");
     const loadPort = (await this.#ask({ ask: "listen", spec, tls: tls as Tls | null })) as number;
-    const config = { ...keysOf(spec, tls, this.#ports), ...keys, ...this.system.keys };
+    const config = { ...keysOf(spec, tls, this.#ports), ...keys };
     this.#server = await startGateway(this.#world, this.system, loadPort, config, this.#ports);
   }
 

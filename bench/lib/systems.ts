@@ -16,8 +16,6 @@ export interface System {
   readonly isNats: boolean;
   /** The command line without arguments. */
   readonly command: readonly string[];
-  /** Added to its configuration by the suites that compare two settings of one program. */
-  readonly keys?: object;
 }
 
 export const TITLES: Both<string> = { nats: "nats-server", isthmus: "Isthmus" };

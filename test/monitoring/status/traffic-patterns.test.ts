@@ -7,6 +7,7 @@ import { bytesOf } from "../../../src/lib/bytes.ts";
 import { SeededRandom } from "../../../src/lib/random.ts";
 import { runAtOnce } from "../../../src/monitoring/query/slices.ts";
 import { collides } from "../../../src/protocol/subject/match.ts";
+import { retainedBytes } from "../../support/heap.ts";
 import { CountingServer, wordOf } from "./traffic-support.ts";
 
 function counted(subjects: Iterable<string>): CountingServer {
@@ -213,6 +214,32 @@ describe("under more patterns than fit", () => {
     expect(links.length).toBeLessThanOrEqual(600);
     expect(links.map(({ region }) => region)).toContain("B");
   });
+
+  test("full buckets and trees of the longest subjects and stream names take less than 16 MiB", () => {
+    const server = new CountingServer();
+    let sent = 0;
+    const send = (messages: number): void => {
+      for (const end = sent + messages; sent < end; sent++) {
+        server.count(`${wordOf(sent).padEnd(125, "x")}.1`, {
+          reply: `$JS.ACK.${wordOf(sent).padEnd(160, "s")}.c.1.2.3.4.5`,
+          crossing: sent % 5 === 0 ? Crossing.DeniedInbound : Crossing.Received,
+          account: `A${sent % 1_000}`,
+        });
+      }
+    };
+    const bytes = retainedBytes(() => {
+      // The day, the hour and the minute each have seven buckets of this length.
+      for (const millis of [14_400_000, 600_000, 10_000]) {
+        for (let bucket = 0; bucket < 7; bucket++) {
+          send(3_000);
+          server.advance(millis, millis);
+        }
+      }
+      send(60_000);
+    });
+    expect(bytes).toBeLessThan(16 * 2 ** 20);
+    expect(server.report({ period: "day" }).rows.length).toBeGreaterThan(1_000);
+  }, 30_000);
 });
 
 describe("periods", () => {
