@@ -7,7 +7,6 @@ import { busyCores, machineNotes } from "./lib/machine.ts";
 import { endProgress } from "./lib/progress.ts";
 import { endedBy, leaveOutIf, type Report, type SuiteOptions, type WholeReport } from "./lib/report.ts";
 import { isthmus, natsServer, whyNoNats } from "./lib/systems.ts";
-import { run as link } from "./link/link.ts";
 import { run as logins } from "./logins/logins.ts";
 import { run as network } from "./network/network.ts";
 import { run as reload } from "./reload/reload.ts";
@@ -27,7 +26,6 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   tunnel: [tunnel, "a super-cluster with and without tunnels: congested link, outages, cost; needs root"],
   throughput: [throughput, "tunnels on a fast link, beside gateways, leaf nodes and a relay; needs root"],
   forward: [forward, "one hop between a gateway and clients or leaf nodes"],
-  link: [link, "a slow, metered or interrupted link between two regions"],
   bulk: [bulk, "objects, mirrors and other transfers of JetStream over a congested link; needs root"],
   network: [network, "loss, a large buffer and outages of a packet network; needs root"],
   resilience: [resilience, "boxes and sidecars during pauses, floods and failovers; needs root"],

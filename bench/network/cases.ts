@@ -14,9 +14,9 @@ import {
 import type { WanWorld } from "../../test/lab/topology/wan-world.ts";
 import { ageMillis, deliveryOf, totalOf } from "../../test/lab/traffic/delivery.ts";
 import type { Flow } from "../../test/lab/traffic/flow.ts";
-import { Load, type Offer } from "../../test/lab/traffic/load.ts";
 import type { Site } from "../../test/lab/wan/wan.ts";
 import { grouped } from "../lib/table.ts";
+import { Load } from "./load.ts";
 
 /** One cell of the table. */
 export interface Outcome {
@@ -64,19 +64,13 @@ export const CASES: readonly Case[] = [
   { name: "outage: MTU", says: "an MTU black hole", isOutage: true, measure: mtu },
 ];
 
-/** Random bytes, which cannot be compressed. */
-function noise(bytesPerSecond: number, bodyBytes: number, to: number): Offer {
-  const perSecond = bytesPerSecond / bodyBytes;
-  return { account: "APP", subject: "bulk", perSecond, body: bodyBytes, from: 0, to };
-}
-
 /** The payload that arrives while the load lasts, which includes TCP's slow start. */
 async function throughput(regions: WanWorld, loss: number, quick: boolean): Promise<Outcome> {
   const [seconds, bodyBytes] = [quick ? 3 : 15, 10_000];
-  const load = await Load.connect(regions, [noise(20 * MBIT, bodyBytes, seconds)]);
+  const load = await Load.connect(regions, [{ subject: "bulk", bytesPerSecond: 20 * MBIT, bodyBytes }]);
   lose(regions.west, loss);
-  await load.run(0);
-  const { length } = load.flows[0]!.arrivals.filter(({ at }) => at <= seconds);
+  const endedAt = (await load.run(seconds)) + seconds * 1_000;
+  const { length } = load.flows[0]!.fates.filter(({ arrivedAt }) => arrivedAt <= endedAt);
   const mbitPerSecond = (length * bodyBytes) / MBIT / seconds;
   return { text: mbitPerSecond.toFixed(1), values: { mbitPerSecond } };
 }
@@ -85,11 +79,13 @@ async function throughput(regions: WanWorld, loss: number, quick: boolean): Prom
  *  Only sidecars have a traffic class for them. */
 async function urgent(regions: WanWorld, quick: boolean): Promise<Outcome> {
   const seconds = quick ? 6 : 30;
-  const alarms = { ...noise(500, 100, seconds), subject: "alarms" };
-  const load = await Load.connect(regions, [noise(1.6 * MBIT, 1_000, seconds), alarms]);
+  const load = await Load.connect(regions, [
+    { subject: "bulk", bytesPerSecond: 1.6 * MBIT, bodyBytes: 1_000 },
+    { subject: "alarms", bytesPerSecond: 500, bodyBytes: 100 },
+  ]);
   narrow(regions.west, MBIT, 4_000);
-  await load.run(0);
-  const late = load.flows[1]!.flow.fates.filter(({ arrivedAt }) => arrivedAt > load.begunAt + seconds * 500);
+  const begunAt = await load.run(seconds);
+  const late = load.flows[1]!.fates.filter(({ arrivedAt }) => arrivedAt > begunAt + seconds * 500);
   const millis = ageMillis(late, 50);
   const ageSeconds = millis === null ? null : millis / 1_000;
   return { text: `${figureText(ageSeconds)} s`, values: { ageSeconds } };

@@ -2,8 +2,7 @@
 // nats-server's gateways, and over sidecars. The results are in docs/develop/benchmarks-sidecar.md.
 
 import { describeKind } from "../../test/lab/member.ts";
-import { NATS } from "../../test/lab/topology/link-world.ts";
-import { WanWorld, whyNoWanWorld } from "../../test/lab/topology/wan-world.ts";
+import { NATS, WanWorld, whyNoWanWorld } from "../../test/lab/topology/wan-world.ts";
 import { PREFIX } from "../../test/lab/wan/packet.ts";
 import { progress } from "../lib/progress.ts";
 import { leaveOutIf, type Report, type SuiteOptions, selected } from "../lib/report.ts";

@@ -9,9 +9,8 @@ import { narrow } from "../faults/packet-faults.ts";
 import type { JsonObject } from "../member.ts";
 import { reaches } from "../traffic/messages.ts";
 import type { ClusterSpec, Description, LeafLink } from "./description.ts";
-import { NATS } from "./link-world.ts";
 import { socketOf } from "./sidecars.ts";
-import { type Sites, WanWorld } from "./wan-world.ts";
+import { NATS, type Sites, WanWorld } from "./wan-world.ts";
 
 const CONGESTED_LINK_ACCOUNTS = ["SHOP", "PAY"] as const;
 export const ROUND_TRIP_MILLIS = 50;

@@ -5,12 +5,13 @@
 
 import { Authority, whyNoCertificates } from "../certificates.ts";
 import { type JsonObject, whyAbsent } from "../member.ts";
+import type { NatsLine } from "../tools/nats-server.ts";
 import { Flow, type FlowOptions } from "../traffic/flow.ts";
 import { type Site, Wan, whyNoWan } from "../wan/wan.ts";
 import type { ClusterSpec, Description } from "./description.ts";
-import { NATS } from "./link-world.ts";
 import { World } from "./world.ts";
 
+export const NATS: NatsLine = "2.15";
 const ACCOUNT = "APP";
 
 export type Sites = Readonly<Record<"east" | "west", Site>>;
