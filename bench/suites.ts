@@ -1,6 +1,5 @@
 // All suites by name, and a run of some of them.
 
-import { run as bulk } from "./bulk/bulk.ts";
 import { run as capacity } from "./capacity/capacity.ts";
 import { run as forward } from "./forward/forward.ts";
 import { busyCores, machineNotes } from "./lib/machine.ts";
@@ -26,7 +25,6 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   tunnel: [tunnel, "a super-cluster with and without tunnels: congested link, outages, cost; needs root"],
   throughput: [throughput, "tunnels on a fast link, beside gateways, leaf nodes and a relay; needs root"],
   forward: [forward, "one hop between a gateway and clients or leaf nodes"],
-  bulk: [bulk, "objects, mirrors and other transfers of JetStream over a congested link; needs root"],
   network: [network, "loss, a large buffer and outages of a packet network; needs root"],
   resilience: [resilience, "boxes and sidecars during pauses, floods and failovers; needs root"],
   capacity: [capacity, "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions"],

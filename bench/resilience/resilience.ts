@@ -43,7 +43,6 @@ export async function run(options: SuiteOptions): Promise<Report> {
     tableFor(options.markdown)(head, rows, ["left", "left", "right", "right", "right"]),
     "",
     `The servers are ${describeKind(NATS_LINE)}, with TLS. Unless stated, links have 10 Mbit/s and a round trip of 80 ms.`,
-    'For a large object on a slow link, run: bun run bench bulk --only "200 MB at 40"',
   ];
   return { text: text.join("\n"), figures: results, failures };
 }

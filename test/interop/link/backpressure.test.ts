@@ -24,7 +24,6 @@ describeUnless(
     beforeAll(async () => {
       regions = await startCongestedLink({
         bytesPerSecond: 2_500_000,
-        hasSidecars: true,
         top: { max_backlog: "3MB" },
         // The guide's advice, which a busy machine needs even for these transfers.
         leafnodes: { write_deadline: "10m" },
@@ -49,7 +48,7 @@ describeUnless(
       const begin = await transfer(regions, BYTES);
       const requests = await transfers.otherAccountRequests(regions);
       await begin().finally(() => requests.stop());
-      expect((await requests.stop()).filter((millis) => !Number.isFinite(millis))).toEqual([]);
+      expect(await requests.stop()).toBe(0);
       const { losses, regions: seen } = await statusOf(active);
       expect([losses, seen[0]!.report!.active]).toEqual([undefined, active]);
     });

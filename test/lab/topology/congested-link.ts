@@ -2,7 +2,6 @@
 // is one nats-server, with the accounts SHOP and PAY.
 //
 //   EAST ── leaf nodes ── east/1, east/2 ══ gateways ══ west ── leaf nodes ── WEST
-//   EAST ══════════════════ one leaf node connection for each account ═══════ WEST     without sidecars
 
 import { join } from "node:path";
 import { narrow } from "../faults/packet-faults.ts";
@@ -13,18 +12,15 @@ import { socketOf } from "./sidecars.ts";
 import { NATS, type Sites, WanWorld } from "./wan-world.ts";
 
 const CONGESTED_LINK_ACCOUNTS = ["SHOP", "PAY"] as const;
-export const ROUND_TRIP_MILLIS = 50;
+const ROUND_TRIP_MILLIS = 50;
 const BUFFER_MILLIS = 50;
 
 export interface CongestedLinkLayout {
   readonly bytesPerSecond: number;
-  readonly hasSidecars: boolean;
-  /** Added to the gateway block of the sidecars. */
-  readonly gateway?: JsonObject;
   /** Added to the top level of the sidecars. */
-  readonly top?: JsonObject;
+  readonly top: JsonObject;
   /** Added to the leafnodes block of the nats-servers. */
-  readonly leafnodes?: JsonObject;
+  readonly leafnodes: JsonObject;
 }
 
 /** Starts the servers, and waits until messages of both accounts cross in both directions. */
@@ -48,7 +44,7 @@ export async function startCongestedLink(layout: CongestedLinkLayout): Promise<W
 }
 
 function describe(
-  { hasSidecars, gateway, top, leafnodes }: CongestedLinkLayout,
+  { top, leafnodes }: CongestedLinkLayout,
   sites: Sites,
   tls: Readonly<Record<keyof Sites, JsonObject>>,
   dir: string,
@@ -66,7 +62,6 @@ function describe(
   const links = (from: string, to: string, region: keyof Sites): LeafLink[] =>
     accounts.map((account) => ({ from, to, account, remote: { tls: tls[region] } }));
   const clusters = [cluster("east"), cluster("west")];
-  if (!hasSidecars) return { clusters, links: links("EAST", "WEST", "east") };
   const sidecars = [
     ["east/1", "east"],
     ["east/2", "east"],
@@ -78,7 +73,7 @@ function describe(
     site: sites[region],
     accounts,
     gateways: ["east", "west"].filter((other) => other !== name),
-    gateway: { tls: tls[region], ...gateway },
+    gateway: { tls: tls[region] },
     top: { admin: socketOf(name), ...top },
   });
   return {

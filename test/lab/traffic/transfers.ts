@@ -17,13 +17,30 @@ const MESSAGE_BYTES = 24_000;
 /** Longer than any transfer should take. */
 const TIMEOUT_MILLIS = 120_000;
 
-export type Transfer = (regions: WanWorld, bytes: number) => Promise<() => Promise<void>>;
+type Transfer = (regions: WanWorld, bytes: number) => Promise<() => Promise<void>>;
 
 /** `nats object put` from the east replaces an object in the west. */
-export const objectPut: Transfer = (regions, bytes) => put(regions, "EAST", "WEST", bytes);
-
-/** The same from the west to the east. */
-export const objectPutToEast: Transfer = (regions, bytes) => put(regions, "WEST", "EAST", bytes);
+export const objectPut: Transfer = async (regions, bytes) => {
+  const file = await bucketWith(regions, "WEST", 1_000);
+  writeFileSync(file, seededBytes(bytes));
+  return async () => {
+    await cli(
+      regions,
+      "EAST",
+      "--js-domain",
+      "west",
+      "object",
+      "put",
+      "IN_WEST",
+      file,
+      "--name",
+      "file",
+      "-f",
+    );
+    await cli(regions, "WEST", "object", "get", "IN_WEST", "file", "-O", `${file}.copy`, "-f");
+    compare(file, `${file}.copy`);
+  };
+};
 
 /** `nats object get` in the west reads an object of the east. */
 export const objectGet: Transfer = async (regions, bytes) => {
@@ -112,36 +129,21 @@ export const asyncPublish: Transfer = async (regions, bytes) => {
 };
 
 /** Sends requests of the account PAY from the east to the west, ten per second, until `stop` is called. That
- *  returns their round trips in milliseconds, in ascending order: Infinity for one that failed. */
-export async function otherAccountRequests(regions: WanWorld): Promise<{ stop(): Promise<number[]> }> {
+ *  returns how many of them failed. */
+export async function otherAccountRequests(regions: WanWorld): Promise<{ stop(): Promise<number> }> {
   const [east, west] = [await regions.client("EAST", "PAY"), await regions.client("WEST", "PAY")];
   const service = west.subscribe("pay", { callback: (_, message) => void message.respond("paid") });
-  const ask = async (): Promise<number> => {
-    const sentAt = performance.now();
-    const response = await east.request("pay", "", { timeout: 5_000 }).catch(() => null);
-    return response === null ? Number.POSITIVE_INFINITY : performance.now() - sentAt;
-  };
-  await until("the service responds", async () => Number.isFinite(await ask()));
-  const trips = [ask()];
-  const timer = setInterval(() => trips.push(ask()), 100).unref();
-  const stop = async (): Promise<number[]> => {
+  const isAnswered = () => east.request("pay", "", { timeout: 5_000 }).then(Boolean, () => false);
+  await until("the service responds", isAnswered);
+  const requests = [isAnswered()];
+  const timer = setInterval(() => requests.push(isAnswered()), 100).unref();
+  const stop = async (): Promise<number> => {
     clearInterval(timer);
-    const all = await Promise.all(trips);
+    const answered = await Promise.all(requests);
     if (!west.isClosed()) service.unsubscribe();
-    return all.sort((one, other) => one - other);
+    return answered.filter((each) => !each).length;
   };
   return { stop };
-}
-
-async function put(regions: WanWorld, from: string, to: string, bytes: number) {
-  const file = await bucketWith(regions, to, 1_000);
-  writeFileSync(file, seededBytes(bytes));
-  return async () => {
-    const domain = ["--js-domain", to.toLowerCase()];
-    await cli(regions, from, ...domain, "object", "put", `IN_${to}`, file, "--name", "file", "-f");
-    await cli(regions, to, "object", "get", `IN_${to}`, "file", "-O", `${file}.copy`, "-f");
-    compare(file, `${file}.copy`);
-  };
 }
 
 async function copy(regions: WanWorld, origin: string, bytes: number, keysOf: (from: object) => object) {
