@@ -8,7 +8,6 @@ import { endedBy, leaveOutIf, type Report, type SuiteOptions, type WholeReport }
 import { isthmus, natsServer, whyNoNats } from "./lib/systems.ts";
 import { run as logins } from "./logins/logins.ts";
 import { run as network } from "./network/network.ts";
-import { run as reload } from "./reload/reload.ts";
 import { run as resilience } from "./resilience/resilience.ts";
 import { run as rest } from "./rest/rest.ts";
 import { run as scale } from "./scale/scale.ts";
@@ -31,7 +30,6 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   scale: [scale, "each process's share of the work with 1, 2 and 4 pairs of sidecars, and 1 and 3 boxes"],
   rest: [rest, "CPU time of idle pairs of sidecars with 3 and with 1,000 accounts"],
   logins: [logins, "logins with a password or a JWT, per second of CPU time"],
-  reload: [reload, "how long messages wait for `plan` and `reload` with 200 accounts"],
 };
 
 /** The suites of the first screen, in its order. */
