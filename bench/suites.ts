@@ -9,7 +9,6 @@ import { isthmus, natsServer, whyNoNats } from "./lib/systems.ts";
 import { run as logins } from "./logins/logins.ts";
 import { run as network } from "./network/network.ts";
 import { run as resilience } from "./resilience/resilience.ts";
-import { run as rest } from "./rest/rest.ts";
 import { run as scale } from "./scale/scale.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
 import { run as throughput } from "./throughput/throughput.ts";
@@ -28,7 +27,6 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   resilience: [resilience, "boxes and sidecars during pauses, floods and failovers; needs root"],
   capacity: [capacity, "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions"],
   scale: [scale, "each process's share of the work with 1, 2 and 4 pairs of sidecars, and 1 and 3 boxes"],
-  rest: [rest, "CPU time of idle pairs of sidecars with 3 and with 1,000 accounts"],
   logins: [logins, "logins with a password or a JWT, per second of CPU time"],
 };
 

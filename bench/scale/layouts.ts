@@ -5,8 +5,8 @@ import type { Member } from "../../test/lab/member.ts";
 import { routesLinked } from "../../test/lab/monitoring/routez.ts";
 import { World } from "../../test/lab/topology/world.ts";
 import { NATS_LINE, type System } from "../lib/systems.ts";
-import { accountNames, Deployment } from "../rest/deployment.ts";
 import { type ByRegion, byRegion } from "../sidecar/regions.ts";
+import { accountNames, Deployment } from "./deployment.ts";
 
 /** This number divides evenly among four pairs, three servers and two directions. */
 export const ACCOUNTS = accountNames(24);

@@ -1,6 +1,5 @@
-// Starts two regions as docs/tutorials/sidecar.md deploys them: in each a cluster of three nats-servers and a
-// pair of sidecars, with TLS and the files of `isthmus import --sidecar`. For the comparison, the same
-// clusters are joined by gateways or by leaf nodes.
+// Starts two regions as docs/tutorials/sidecar.md deploys them: in each a cluster of three nats-servers and
+// pairs of sidecars, with TLS and the files of `isthmus import --sidecar`.
 
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +8,7 @@ import { portInPair } from "../../src/config/blocks/pairs.ts";
 import { FIRST_PAIR, nameInPair, PAIR_NAMES } from "../../src/lib/pair-name.ts";
 import type { Problem } from "../../src/monitoring/api/shapes/servers.ts";
 import type { Member } from "../../test/lab/member.ts";
-import { monitor, problemsAt } from "../../test/lab/monitoring/endpoints.ts";
+import { problemsAt } from "../../test/lab/monitoring/endpoints.ts";
 import { freePort, freePorts, loopback, type Ports } from "../../test/lab/ports.ts";
 import { REPO_ROOT } from "../../test/lab/tools/nats-server.ts";
 import { loginOf } from "../../test/lab/topology/description.ts";
@@ -17,12 +16,11 @@ import type { World } from "../../test/lab/topology/world.ts";
 import { until } from "../../test/lab/wait.ts";
 import { natsServer, type System, start } from "../lib/systems.ts";
 import { type Config, importedYaml, runIn } from "../sidecar/path.ts";
-import { type ByRegion, byRegion, otherOf, REGIONS, type Region } from "../sidecar/regions.ts";
+import { type ByRegion, byRegion, REGIONS, type Region } from "../sidecar/regions.ts";
 
 const LOOPBACK = "127.0.0.1";
 const CLUSTER_SIZE = 3;
 const CONNECT_MILLIS = 600_000;
-/** A list of a thousand problems takes a sidecar some time. */
 const POLL_MILLIS = 1_000;
 
 export function accountNames(count: number): string[] {
@@ -53,7 +51,7 @@ export class Deployment {
   }
 
   /** Returns the sidecars of both regions and the six nats-servers, when no sidecar lists a problem. */
-  async withSidecars(isthmus: System, pairCount = 1): Promise<{ sidecars: Member[]; servers: Member[] }> {
+  async withSidecars(isthmus: System, pairCount: number): Promise<{ sidecars: Member[]; servers: Member[] }> {
     const pairs = PAIR_NAMES.slice(0, pairCount);
     const ports = byRegion(() => [hostPorts(pairs), hostPorts(pairs)]);
     const gateways = REGIONS.map((name) => ({ name, urls: urlsOf(ports[name], "gateway") }));
@@ -78,33 +76,6 @@ export class Deployment {
     }
     await solved(sidecars, () => true);
     return { sidecars, servers };
-  }
-
-  /** Returns the six nats-servers, when each has its gateway connection. */
-  async withGateways(): Promise<Member[]> {
-    const servers = await this.#startClusters((region, own) => {
-      const gateways = [{ name: otherOf(region), urls: urlsOf(this.#ports[otherOf(region)], "gateway") }];
-      return { gateway: { name: region, listen: loopback(own.gateway), tls: this.#tls(region), gateways } };
-    });
-    await reaches(servers, servers.length, "gatewayz", (z) => Object.keys(z["outbound_gateways"]).length);
-    return servers;
-  }
-
-  /** Returns the six nats-servers, when each one of east has a leaf node connection for each account. */
-  async withLeafNodes(): Promise<Member[]> {
-    const servers = await this.#startClusters((region, own) => {
-      const tls = this.#tls(region);
-      if (region === "west") return { leafnodes: { listen: loopback(own.leaf), tls } };
-      const remotes = this.#accounts.map((account) => {
-        const urls = urlsOf(this.#ports.west, "leaf").map((url) =>
-          url.replace("//", `//${loginOf(account).user}:${loginOf(account).pass}@`),
-        );
-        return { account, urls, tls };
-      });
-      return { leafnodes: { remotes } };
-    });
-    await reaches(servers, servers.length * this.#accounts.length, "varz", (varz) => varz["leafnodes"]);
-    return servers;
   }
 
   /** All pairs on a host have the same configuration, and derive their names and ports from it. */
@@ -142,12 +113,6 @@ export class Deployment {
     };
   }
 
-  async #startClusters(keysOf: (region: Region, own: Ports) => object): Promise<Member[]> {
-    const textOf = (keys: object): string => this.#accountsText + JSON.stringify(keys).slice(1, -1);
-    const west = await this.#startCluster("west", (own) => textOf(keysOf("west", own)));
-    return [...(await this.#startCluster("east", (own) => textOf(keysOf("east", own)))), ...west];
-  }
-
   #startCluster(region: Region, textOf: (own: Ports) => string): Promise<Member[]> {
     const routes = JSON.stringify(urlsOf(this.#ports[region], "route"));
     const starts = this.#ports[region].map((own, at) => {
@@ -167,11 +132,6 @@ ${textOf(own)}
     const lineOf = (name: string): string =>
       `  ${name} { users: [ { user: ${loginOf(name).user}, password: ${loginOf(name).pass} } ] }`;
     return `accounts {\n${[...this.#accounts, "SYS"].map(lineOf).join("\n")}\n}\nsystem_account: SYS\n`;
-  }
-
-  #tls(region: Region): object {
-    const file = (name: string): string => join(this.#tlsOf(region), name);
-    return { cert_file: file("tls.crt"), key_file: file("tls.key"), ca_file: file("ca.crt") };
   }
 
   #dirOf(region: Region): string {
@@ -207,14 +167,4 @@ function solved(sidecars: readonly Member[], counts: (problem: Problem) => boole
     return true;
   };
   return until("the sidecars are connected", isSolved, CONNECT_MILLIS);
-}
-
-/** Waits until the servers together count this many connections in a monitoring response. */
-function reaches(servers: readonly Member[], wanted: number, path: string, countIn: (z: Config) => number) {
-  const isReached = async (): Promise<boolean> => {
-    await Bun.sleep(POLL_MILLIS);
-    const responses = await Promise.all(servers.map((server) => monitor<Config>(server, path)));
-    return responses.reduce((sum, response) => sum + countIn(response), 0) === wanted;
-  };
-  return until(`/${path} counts ${wanted} connections`, isReached, CONNECT_MILLIS);
 }
