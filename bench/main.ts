@@ -31,7 +31,7 @@ options
                     (default ${WARM_UP_SECONDS.full}, or ${WARM_UP_SECONDS.quick} with --quick)
   --markdown        prints the tables as Markdown
   --json            prints the report as JSON
-  --isthmus PATH    another source tree or executable, for ${FIRST_SUITES.join(", ")}, resilience
+  --isthmus PATH    another source tree or executable, for ${FIRST_SUITES.join(", ")}
   --env NAME=VALUE  for its processes there, such as BUN_OPTIONS='--cpu-prof --cpu-prof-dir=/tmp/p'
 
 ${SIDECAR_HELP}

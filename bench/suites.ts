@@ -8,7 +8,6 @@ import { endedBy, leaveOutIf, type Report, type SuiteOptions, type WholeReport }
 import { isthmus, natsServer, whyNoNats } from "./lib/systems.ts";
 import { run as logins } from "./logins/logins.ts";
 import { run as network } from "./network/network.ts";
-import { run as resilience } from "./resilience/resilience.ts";
 import { run as scale } from "./scale/scale.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
 import { run as throughput } from "./throughput/throughput.ts";
@@ -24,7 +23,6 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   throughput: [throughput, "tunnels on a fast link, beside gateways, leaf nodes and a relay; needs root"],
   forward: [forward, "one hop between a gateway and clients or leaf nodes"],
   network: [network, "loss, a large buffer and outages of a packet network; needs root"],
-  resilience: [resilience, "boxes and sidecars during pauses, floods and failovers; needs root"],
   capacity: [capacity, "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions"],
   scale: [scale, "each process's share of the work with 1, 2 and 4 pairs of sidecars, and 1 and 3 boxes"],
   logins: [logins, "logins with a password or a JWT, per second of CPU time"],

@@ -18,7 +18,8 @@ import {
 } from "../seeded-command.ts";
 import { planFor, withShiftedFaults } from "./generator.ts";
 import { COUNTS, TIMES } from "./measures.ts";
-import { type ComparisonPlan, DEPLOYMENTS, describeFaults, describePlan } from "./plan.ts";
+import { namedPlan, PLAN_NAMES } from "./named-plans.ts";
+import { type ComparisonPlan, DEPLOYMENTS, describeFaults, describePlan, titleOf } from "./plan.ts";
 import { runPlan, ViolationError } from "./run.ts";
 import { tradeOffsFor } from "./trade-offs.ts";
 import { type Comparison, compareAll, requireEvidence } from "./verdict.ts";
@@ -35,6 +36,7 @@ trade-off. It needs root.
 options
 ${SEED_HELP}
   --deployment D  ${DEPLOYMENTS.join(", ")} (default tunnels)
+  --named NAME  runs a hand-written plan instead of seeds, and prints its figures: ${PLAN_NAMES.join(", ")}
   --replays N   how often a seed with a difference is replayed with shifted faults (default ${REPLAYS})
   --stretch F   multiplies the length of each fault (default 1)
   --control     uses nats-servers in both systems, so that every difference is noise
@@ -46,6 +48,7 @@ $ISTHMUS_TEST_EXECUTABLE names the executable to test. Without it, the sources a
 
 const OPTIONS = {
   ...SEED_OPTIONS,
+  named: { type: "string", multiple: true },
   replays: { type: "string", default: String(REPLAYS) },
   stretch: { type: "string", default: "1" },
   control: { type: "boolean" },
@@ -80,7 +83,7 @@ export async function compareCommand(args: string[]): Promise<boolean> {
     integerOf("stretch", values.stretch, 1),
   ];
   const deployment = deploymentOf(values.deployment ?? "tunnels", DEPLOYMENTS);
-  const plans = seeds.map((seed) => planFor(seed, deployment, stretch));
+  const plans = values.named?.map(namedPlan) ?? seeds.map((seed) => planFor(seed, deployment, stretch));
   if (values.plan) {
     console.log(plans.map(describePlan).join("\n"));
     return true;
@@ -103,7 +106,7 @@ async function compareSeed(plan: ComparisonPlan, settings: Settings): Promise<Se
   const summarize = (result: Result, details: readonly string[]): SeedResult => {
     const seconds = Math.round((performance.now() - startedAt) / 1_000);
     const faults = plan.faults.map(({ kind, seconds }) => `${kind} ${seconds} s`).join(", ") || "no fault";
-    const summary = `seed ${plan.seed} (${plan.deployment}, ${faults}; took ${seconds} s)`;
+    const summary = `${titleOf(plan)} (${plan.deployment}, ${faults}; took ${seconds} s)`;
     console.log([`${summary}: ${result}`, ...new Set(details)].join("; "));
     return { result, replays };
   };
@@ -130,7 +133,7 @@ async function compareSeed(plan: ComparisonPlan, settings: Settings): Promise<Se
 
 /** Prints the details and keeps the logs if the run has an unexplained difference or throws. */
 async function runOnce(plan: ComparisonPlan, settings: Settings, replay: number): Promise<Judged[]> {
-  const report = [replay === 0 ? describePlan(plan) : `seed ${plan.seed}, replay ${replay}:`];
+  const report = [replay === 0 ? describePlan(plan) : `${titleOf(plan)}, replay ${replay}:`];
   if (replay > 0) report.push(...describeFaults(plan));
   const log: string[] = [];
   let isNotable = true;
@@ -146,11 +149,11 @@ async function runOnce(plan: ComparisonPlan, settings: Settings, replay: number)
       `  The test's own timers were up to ${observed.machineDelayMillis} ms late.`,
     );
     requireEvidence(plan, observed);
-    isNotable = settings.verbose || replay > 0 || judged.some(isUnexplained);
+    isNotable = settings.verbose || plan.name !== undefined || replay > 0 || judged.some(isUnexplained);
     return judged;
   } finally {
     if (isNotable) {
-      const file = join(settings.out, `${plan.deployment}-${plan.seed}-${replay}.log`);
+      const file = join(settings.out, `${plan.deployment}-${plan.name ?? plan.seed}-${replay}.log`);
       mkdirSync(settings.out, { recursive: true });
       writeFileSync(file, [...report, ...log].join("\n"));
       report.push(`  Logs: ${file}`, `  Replay: ${replayCommandOf(plan, settings)}`);
@@ -160,13 +163,14 @@ async function runOnce(plan: ComparisonPlan, settings: Settings, replay: number)
 }
 
 function replayCommandOf(
-  { seed, deployment }: ComparisonPlan,
+  { name, seed, deployment }: ComparisonPlan,
   { command, stretch, replays }: Settings,
 ): string {
   const executable = process.env["ISTHMUS_TEST_EXECUTABLE"];
   const words = [
     executable !== undefined && `ISTHMUS_TEST_EXECUTABLE=${Bun.$.escape(executable)}`,
-    `bun run lab compare --deployment ${deployment} --seed ${seed}`,
+    "bun run lab compare",
+    name === undefined ? `--deployment ${deployment} --seed ${seed}` : `--named ${name}`,
     stretch !== 1 && `--stretch ${stretch}`,
     replays !== REPLAYS && `--replays ${replays}`,
     command === null && "--control",

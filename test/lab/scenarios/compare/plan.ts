@@ -58,6 +58,8 @@ export interface PlannedFault {
 }
 
 export interface ComparisonPlan {
+  /** Only a hand-written plan has a name. */
+  readonly name?: string;
   readonly seed: number;
   readonly deployment: DeploymentName;
   /** The number of servers in each region, without tunnels and sidecars. */
@@ -131,6 +133,10 @@ export function bulkBytesOf({ applications }: ComparisonPlan): number {
   return sum(applications.map((each) => messagesOf(each) * (each.payloadBytes + OVERHEAD_BYTES)));
 }
 
+export function titleOf({ name, seed }: ComparisonPlan): string {
+  return name === undefined ? `seed ${seed}` : `plan ${name}`;
+}
+
 /** Several lines: the topology, then each application, then each fault. */
 export function describePlan(plan: ComparisonPlan): string {
   const settings = [
@@ -146,7 +152,7 @@ export function describePlan(plan: ComparisonPlan): string {
     `at least ${plan.seconds} s`,
   ];
   return [
-    `seed ${plan.seed}: ${settings.filter(Boolean).join("; ")}`,
+    `${titleOf(plan)}: ${settings.filter(Boolean).join("; ")}`,
     ...[...Map.groupBy(plan.applications, (each) => describeApplication(each, plan))].map(
       ([text, alike]) => `  ${alike.map(({ name }) => name).join(", ")}: ${text}`,
     ),

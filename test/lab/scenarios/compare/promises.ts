@@ -14,11 +14,7 @@ const SILENCE_MILLIS = 2_000;
 const RECONNECT_MILLIS = 3_000;
 
 /** The longest time for which no sidecar may forward because of this fault, which lasted for this period. */
-export function promisedGapMillis(
-  { kind }: PlannedFault,
-  { from, to }: Period,
-  plan: ComparisonPlan,
-): number {
+function promisedGapMillis({ kind }: PlannedFault, { from, to }: Period, plan: ComparisonPlan): number {
   const failoverMillis = FAILOVER_MILLIS + FAILOVER_ROUND_TRIPS * plan.roundTripMillis;
   if (plan.deployment === "sidecars") return to - from + RECONNECT_MILLIS + failoverMillis;
   return failoverMillis + (kind === "pause" ? SILENCE_MILLIS : 0);

@@ -25,8 +25,6 @@ export interface RunOptions {
   readonly command: readonly string[] | null;
   /** Gets the timeline of the run and the logs of all processes, also if the run fails. */
   readonly log: (text: string) => void;
-  /** Called at the end, while the servers still run. */
-  readonly inspect?: (control: ComparedSystem, isthmus: ComparedSystem) => Promise<void>;
 }
 
 /** The tested system has done something that no fault or timing can explain. */
@@ -34,10 +32,7 @@ export class ViolationError extends Error {}
 
 /** Throws a `ViolationError` for a damaged payload, a wrong receiver or a second copy of a core message.
  *  Throws another error if a system cannot be set up, or if one of its processes ends by itself. */
-export async function runPlan(
-  plan: ComparisonPlan,
-  { command, log, inspect }: RunOptions,
-): Promise<Observations> {
+export async function runPlan(plan: ComparisonPlan, { command, log }: RunOptions): Promise<Observations> {
   const note = (text: string): void => log(`${new Date().toISOString()} ${text}`);
   await using stack = new AsyncDisposableStack();
   const control = stack.use(await ComparedSystem.open("the control", plan, null));
@@ -98,7 +93,6 @@ export async function runPlan(
   );
   if (found.length > 0) throw new ViolationError(found.join("; "));
   await inBoth((system) => system.verify());
-  await inspect?.(control, isthmus);
   return { ...observed, faults, endedAt, machineDelayMillis: machine.millis };
 }
 
