@@ -7,14 +7,13 @@ import type { Network } from "../../test/lab/network.ts";
 import { freePort, freePorts, loopback } from "../../test/lab/ports.ts";
 import { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import type { RelayConfig } from "./relay.ts";
-import type { PipeSettings } from "./stages.ts";
 
 export const ACCOUNTS = Array.from({ length: 50 }, (_, at) => `TENANT${at}`);
 
 export type Contender = { readonly name: string } & (
   | { readonly kind: "gateways" }
   | { readonly kind: "leaf nodes"; readonly compression: "off" | "s2_fast" }
-  | { readonly kind: "relay"; readonly settings: PipeSettings }
+  | { readonly kind: "relay"; readonly compresses: boolean }
   | { readonly kind: "tunnels"; readonly command: readonly string[]; readonly link?: JsonObject }
 );
 
@@ -39,7 +38,9 @@ export async function startPath(stack: AsyncDisposableStack, network: Network, c
   stack.use(cluster);
   if (contender.kind === "leaf nodes") await useLeafNodes(cluster, contender.compression);
   const proxies =
-    contender.kind === "relay" ? await startRelays(cluster, network, contender.settings) : cluster.tunnels();
+    contender.kind === "relay"
+      ? await startRelays(cluster, network, contender.compresses)
+      : cluster.tunnels();
   await cluster.start();
   return { contender, servers: cluster.servers(), proxies } satisfies Path;
 }
@@ -63,7 +64,7 @@ async function useLeafNodes(cluster: SuperCluster, compression: string): Promise
 }
 
 /** Puts a relay beside each of the two nats-servers, which have not started yet. */
-function startRelays(cluster: SuperCluster, network: Network, settings: PipeSettings): Promise<Member[]> {
+function startRelays(cluster: SuperCluster, network: Network, compresses: boolean): Promise<Member[]> {
   const places = cluster.regions.map((region) => ({ region, hop: freePort(), wan: freePort() }));
   const started = cluster.servers().map(async (server, at) => {
     const [own, other, gateway] = [places[at]!, places[1 - at]!, gatewayOf(server)];
@@ -72,7 +73,7 @@ function startRelays(cluster: SuperCluster, network: Network, settings: PipeSett
     await server.edit((config) => ({ ...config, gateway: { ...gateway, ...addresses, gateways } }));
     const host = "127.0.0.1";
     const config: RelayConfig = {
-      ...settings,
+      compresses,
       tls: gateway.tls,
       outbound: { listen: { host, port: own.hop }, dial: network.across(other.wan) },
       inbound: {

@@ -1,13 +1,15 @@
 // The minimal relay, which shows the least that a tunnel can cost. It has TLS on both sides and optionally
-// zstd on the WAN, but it parses nothing, bounds nothing and cannot resume. The stages of a real tunnel can
-// be added to it one at a time, to measure what each of them costs. Arguments: -c FILE.
+// zstd on the WAN, but it parses nothing, bounds nothing and cannot resume. Arguments: -c FILE.
 
+import { constants, createZstdCompress, createZstdDecompress } from "node:zlib";
 import type { Socket, SocketHandler } from "bun";
+import type { ZlibCodec } from "../../src/lib/zlib-codec.ts";
+import { FAST_LEVEL } from "../../src/wan/compression/compression-level.ts";
 import type { Address } from "../../test/lab/network.ts";
-import { type Pipe, type PipeSettings, pipesOf } from "./stages.ts";
 
 /** The contents of the configuration file. */
-export interface RelayConfig extends PipeSettings {
+export interface RelayConfig {
+  readonly compresses: boolean;
   readonly tls: { readonly cert_file: string; readonly key_file: string; readonly ca_file: string };
   readonly outbound: Route;
   readonly inbound: Route;
@@ -17,6 +19,13 @@ interface Route {
   readonly listen: Address;
   readonly dial: Address;
 }
+
+/** Takes bytes, which are valid only during the call. */
+type Pipe = (bytes: Uint8Array) => void;
+
+/** The parameters of a tunnel on a link that is not congested. */
+const PARAMS = { [constants.ZSTD_c_compressionLevel]: FAST_LEVEL, [constants.ZSTD_c_windowLog]: 17 };
+const OUT = new Uint8Array(1 << 20);
 
 /** One socket of a relayed connection. */
 class End {
@@ -61,11 +70,24 @@ function serve(config: RelayConfig, direction: "outbound" | "inbound"): void {
     const [accepted, dialed] = [new End(), new End()];
     [accepted.opposite, dialed.opposite, socket.data] = [dialed, accepted, accepted];
     const [local, wan] = direction === "outbound" ? [accepted, dialed] : [dialed, accepted];
-    ({ fromServer: local.read, fromWan: wan.read } = pipesOf(config, wan.write, local.write));
+    local.read = config.compresses ? coding(createZstdCompress({ params: PARAMS }), wan.write) : wan.write;
+    wan.read = config.compresses ? coding(createZstdDecompress(), local.write) : local.write;
     const options = { hostname: dial.host, port: dial.port, tls, data: dialed, socket: HANDLERS };
     Bun.connect(options).catch(() => socket.end());
   };
   Bun.listen({ hostname: listen.host, port: listen.port, tls, socket: { ...HANDLERS, open } });
+}
+
+/** Passes the bytes through a zstd stream, and flushes it after each call. */
+function coding(stream: object, next: Pipe): Pipe {
+  const { _handle: handle, _writeState: state } = stream as ZlibCodec;
+  return (bytes) => {
+    for (let left = bytes.length, room = 0; room === 0; ) {
+      handle.writeSync(constants.ZSTD_e_flush, bytes, bytes.length - left, left, OUT, 0, OUT.length);
+      [room, left] = [state[0]!, state[1]!];
+      if (room < OUT.length) next(OUT.subarray(0, OUT.length - room));
+    }
+  };
 }
 
 const config = (await Bun.file(process.argv.at(-1)!).json()) as RelayConfig;

@@ -1,18 +1,16 @@
 // Tunnels at maximum throughput on a link without a rate limit. The first table compares them with tuned
-// gateways, leaf nodes and a minimal relay. The second one adds the stages of a tunnel to that relay one at a
-// time, and the third one says how much one tunnel can carry.
+// gateways, leaf nodes and a minimal relay. The second one says how much one tunnel can carry.
 
 import { figureText } from "../../src/cli/load/chart.ts";
 import type { Content } from "../lib/payloads.ts";
 import { spreadText } from "../lib/ratios.ts";
-import { checkOnly, type Report, type SuiteOptions } from "../lib/report.ts";
+import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { type Spread, spread } from "../lib/stats.ts";
 import { isthmus } from "../lib/systems.ts";
 import { grouped, sizeText, tableFor } from "../lib/table.ts";
 import { requirePacketNetwork } from "../tunnel/regions.ts";
 import { ACCOUNTS, type Contender } from "./paths.ts";
 import { type Result, Rounds, type Sample } from "./rounds.ts";
-import { STAGES } from "./stages.ts";
 
 interface Case {
   readonly name: string;
@@ -39,11 +37,10 @@ function caseOf(
 
 const [SMALL, MEDIUM, LARGE] = [128, 1_024, 65_536];
 const MANY = { accountCount: ACCOUNTS.length };
-const NEAR = caseOf(0, "json", MEDIUM, { cpuMax: 1.3 });
 const FAR = caseOf(20, "json", MEDIUM, { cpuMax: 1.3, rateMin: 0.8 });
 
 const CASES: readonly Case[] = [
-  NEAR,
+  caseOf(0, "json", MEDIUM, { cpuMax: 1.3 }),
   caseOf(0, "json", SMALL),
   caseOf(0, "random", LARGE),
   caseOf(0, "json", MEDIUM, MANY),
@@ -56,7 +53,6 @@ const CASES: readonly Case[] = [
   caseOf(80, "random", LARGE),
   caseOf(80, "json", SMALL, MANY),
 ];
-const STAGE_CASES = [NEAR, FAR].map((each) => ({ ...each, name: `stages at ${each.roundTripMillis} ms` }));
 
 const RELAY = "minimal relay";
 const COMPRESSING_RELAY = "minimal relay with zstd";
@@ -73,38 +69,28 @@ interface Measured {
 
 export async function run(options: SuiteOptions): Promise<Report> {
   requirePacketNetwork();
-  checkOnly(
-    [...CASES, ...STAGE_CASES].map(({ name }) => name),
-    options.only,
-  );
-  const compared = await measure(options.quick ? [FAR] : CASES, contendersAt, options);
-  const staged = await measure(options.quick ? [] : STAGE_CASES, stagesAt, options);
-  const tables = [comparisonOf(compared), stagesOf(staged), ceilingsOf(compared)];
+  const compared = await measure(selected(options.quick ? [FAR] : CASES, options.only), options);
+  const tables = [comparisonOf(compared), ceilingsOf(compared)];
   const texts = tables
     .filter(({ rows }) => rows.length > 0)
     .map(({ head, rows, note }) => {
       const sides = head.map((_, column) => (column === 0 ? "left" : "right"));
       return `${tableFor(options.markdown)(head, rows, sides)}\n\n${note}`;
     });
-  return { text: texts.join("\n\n"), figures: [...compared, ...staged], failures: [] };
+  return { text: texts.join("\n\n"), figures: compared, failures: [] };
 }
 
-async function measure(
-  cases: readonly Case[],
-  contendersFor: (roundTripMillis: number, options: SuiteOptions) => Contender[],
-  options: SuiteOptions,
-): Promise<Measured[]> {
+async function measure(cases: readonly Case[], options: SuiteOptions): Promise<Measured[]> {
   const rounds = Number(options.rounds ?? ROUNDS);
   const method = { rounds, millis: 1_000 * Number(options.seconds ?? ROUND_SECONDS) };
-  const chosen = cases.filter(({ name }) => name.includes(options.only));
   const isChosen = ({ name }: Contender): boolean => new RegExp(options.system ?? "").test(name);
   const measured: Measured[] = [];
-  for (const [roundTripMillis, group] of Map.groupBy(chosen, (each) => each.roundTripMillis)) {
+  for (const [roundTripMillis, group] of Map.groupBy(cases, (each) => each.roundTripMillis)) {
     await using stack = new AsyncDisposableStack();
     const paths = await Rounds.start(
       stack,
       roundTripMillis,
-      contendersFor(roundTripMillis, options).filter(isChosen),
+      contendersAt(roundTripMillis, options).filter(isChosen),
     );
     for (const of of group) {
       const traffic = { ...of, accounts: ACCOUNTS.slice(0, of.accountCount) };
@@ -129,25 +115,17 @@ function compressingTunnels(options: SuiteOptions): Contender {
 function contendersAt(roundTripMillis: number, options: SuiteOptions): Contender[] {
   const common: Contender[] = [
     { name: "gateways", kind: "gateways" },
-    { name: RELAY, kind: "relay", settings: { stage: RELAY, compresses: false } },
+    { name: RELAY, kind: "relay", compresses: false },
     ...tunnelsOf(options),
   ];
   if (roundTripMillis === 0)
     return [{ name: "leaf nodes", kind: "leaf nodes", compression: "off" }, ...common];
   return [
     { name: "leaf nodes with S2", kind: "leaf nodes", compression: "s2_fast" },
-    { name: COMPRESSING_RELAY, kind: "relay", settings: { stage: RELAY, compresses: true } },
+    { name: COMPRESSING_RELAY, kind: "relay", compresses: true },
     ...common,
     compressingTunnels(options),
   ];
-}
-
-function stagesAt(roundTripMillis: number, options: SuiteOptions): Contender[] {
-  const compresses = roundTripMillis > 0;
-  const relays = STAGES.map((stage, at): Contender => {
-    return { name: at === 0 ? stage : `+ ${stage}`, kind: "relay", settings: { stage, compresses } };
-  });
-  return [...relays, compresses ? compressingTunnels(options) : tunnelsOf(options)[0]!];
 }
 
 interface Table {
@@ -218,24 +196,6 @@ function ratioCells({ cpuMax, rateMin }: Case, result: Result, base: Result): st
   const holds = cpu.median <= cpuMax && rate.median >= (rateMin ?? 0);
   const goal = result.name === TUNNELS ? `${wanted} ${holds ? "holds" : "MISSED"}` : "";
   return [spreadText(cpu), figureText(rate.median), goal];
-}
-
-function stagesOf(measured: readonly Measured[]): Table {
-  const rows = measured.flatMap(({ of, results }) => [
-    [of.name],
-    ...results.map((result) => [
-      `  ${result.name}`,
-      rateCell(result),
-      ...cpuCells(result),
-      spreadText(ratioOf(result, results[0]!, totalMicros)),
-    ]),
-  ]);
-  return {
-    head: ["", "1,000 per second", ...CPU_HEAD, "CPU ÷ relay"],
-    rows,
-    note: `Each stage includes those above it, and all of them compress if there is a delay. The last row adds
-what remains of a tunnel: rules, counters, time budgets, backpressure and the fair queue.`,
-  };
 }
 
 function ceilingsOf(measured: readonly Measured[]): Table {
