@@ -86,18 +86,6 @@ export class Rounds {
     return samples;
   }
 
-  /** In the order of `middles`. */
-  get paths(): Path[] {
-    return this.#sides.map(({ path }) => path);
-  }
-
-  /** One round of each system, without a warm-up. */
-  async once({ traffic }: Mix, millis: number): Promise<Round[]> {
-    const rounds: Round[] = [];
-    for (const side of this.#sides) rounds.push(await this.#round(side, traffic, 0, millis));
-    return rounds;
-  }
-
   async stop(): Promise<void> {
     await Promise.all(this.#started.map((one) => one[Symbol.asyncDispose]()));
     await this.network.close();

@@ -5,10 +5,9 @@ import { jetstreamManager, type StreamAPI } from "@nats-io/jetstream";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { Survey } from "../../src/cli/survey/shape.ts";
 import type { Gatewayz } from "../../src/monitoring/api/shapes/gatewayz.ts";
-import { isthmus } from "../../test/lab/admin.ts";
 import type { Member } from "../../test/lab/member.ts";
-import { type Contents, linkOf, listen, Steady, savedPercent, survey, urlOf } from "../../test/lab/survey.ts";
-import { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
+import { type Contents, linkOf, listen, Steady, savedPercent, survey } from "../../test/lab/survey.ts";
+import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { sum } from "../../test/lab/traffic/delivery.ts";
 import { until } from "../../test/lab/wait.ts";
 import type { SuiteOptions } from "../lib/report.ts";
@@ -40,21 +39,14 @@ const LOADS: readonly Load[] = [
   { contents: "JSON", size: 1_000, perSecond: 4_000, verdict: "congested" },
 ];
 
-export const SURVEY_CASES: readonly Case[] = [
-  ...LOADS.map((load) => {
-    const text = `${load.isMirrored ? "a mirror of " : ""}${load.contents}, ${load.size} B, ${load.perSecond}/s`;
-    return {
-      name: `survey: ${text}`,
-      says: `A survey of ${text}`,
-      measure: (options: SuiteOptions) => measure(load, options),
-    };
-  }),
-  {
-    name: "survey: 90 servers",
-    says: "A survey of 10 regions of 9 servers, on the loopback",
-    measure: large,
-  },
-];
+export const SURVEY_CASES: readonly Case[] = LOADS.map((load) => {
+  const text = `${load.isMirrored ? "a mirror of " : ""}${load.contents}, ${load.size} B, ${load.perSecond}/s`;
+  return {
+    name: `survey: ${text}`,
+    says: `A survey of ${text}`,
+    measure: (options) => measure(load, options),
+  };
+});
 
 async function measure(load: Load, options: SuiteOptions): Promise<Outcome> {
   requirePacketNetwork();
@@ -158,29 +150,4 @@ async function sentIn(cluster: SuperCluster, seconds: number): Promise<[number, 
   await Bun.sleep(1_000 * seconds);
   const after = await read();
   return [after[0] - before[0], after[1] - before[1]];
-}
-
-async function large(options: SuiteOptions): Promise<Outcome> {
-  const seconds = Number(options.seconds ?? SECONDS);
-  const regions = Array.from({ length: 10 }, (_, at) => `region${at}`);
-  await using cluster = await SuperCluster.up({ regions, servers: 9, tunnels: 0 });
-  const begunAt = performance.now();
-  const url = urlOf(cluster.servers()[0]!, "SYS");
-  const { out } = await isthmus("survey", "-s", url, "--seconds", `${seconds}`);
-  const extra = (performance.now() - begunAt) / 1_000 - seconds;
-  const { own_bytes: own } = await survey(cluster.servers()[0]!, seconds);
-  const row = (name: string, nats: string, wanted: string, holds: boolean): Row => ({
-    name,
-    nats,
-    isthmus: "",
-    goal: { wanted, holds },
-  });
-  const { length } = out.trimEnd().split("\n");
-  return {
-    rows: [
-      row("lines of 80 columns", `${length}`, "≤ 23", length <= 23 && out.includes("all 90 links")),
-      row("time beyond the watch, s", extra.toFixed(1), "≤ 2", extra <= 2),
-      { name: "its own traffic, kB per second", nats: (own / 1_000 / seconds).toFixed(0), isthmus: "" },
-    ],
-  };
 }

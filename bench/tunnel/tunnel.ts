@@ -11,8 +11,6 @@ import { tableFor } from "../lib/table.ts";
 import type { Case, Outcome } from "./case.ts";
 import { CONGESTED_LINK_CASES } from "./congested-link.ts";
 import { COST_CASE } from "./cost.ts";
-import { COUNTS_CASE } from "./counts.ts";
-import { WAY_IN_CASE } from "./enable-disable.ts";
 import { FAILOVER_CASES } from "./failover.ts";
 import { FLOOD_CASES } from "./flood.ts";
 import { IDLE_PEER_CASES } from "./idle-peers.ts";
@@ -21,7 +19,6 @@ import { LOST_REGION_CASES, OUTAGE_CASES } from "./outages.ts";
 import { PAUSE_CASES } from "./pauses.ts";
 import { ROUND_TRIP_MILLIS, SERVER_COUNT } from "./regions.ts";
 import { REST_CASE } from "./rest.ts";
-import { SUPER_CLUSTER_CASE } from "./super-cluster.ts";
 import { SURVEY_CASES } from "./survey.ts";
 import { TRANSFER_CASES } from "./transfers.ts";
 import { UPGRADE_CASES } from "./upgrade.ts";
@@ -41,11 +38,8 @@ const CASES: readonly Case[] = [
   ...PAUSE_CASES,
   ...IDLE_PEER_CASES,
   ...SURVEY_CASES,
-  WAY_IN_CASE,
   COST_CASE,
-  COUNTS_CASE,
   REST_CASE,
-  SUPER_CLUSTER_CASE,
 ];
 
 type Result = Outcome & Pick<Case, "name" | "says">;

@@ -1,5 +1,5 @@
 // What a survey shows, on one screen and in a browser: of 3 real servers, and of 90 with hostile names. One
-// client plays those 90; `bun run bench tunnel --only "survey: 90"` starts real ones.
+// client plays those 90.
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
