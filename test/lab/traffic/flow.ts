@@ -30,15 +30,16 @@ const LATE_MILLIS = 100;
 const INTACT_MILLIS = 20_000;
 
 export class Flow {
-  /** The messages since the last `take`, in the order in which they were sent, and their sizes. */
+  /** The messages since the last `take`, in the order in which they were sent. */
   fates: Fate[] = [];
-  sizes: number[] = [];
   /** Number of deliveries so far, with copies. */
   deliveries = 0;
   readonly #kind: FlowKind;
   readonly #subject: string;
   /** The number of the first of `fates`. */
   #first = 0;
+  /** The payload size of each of `fates`. */
+  #sizes: number[] = [];
   /** Arrivals that are none of `fates`, or have another size than was sent. */
   #strays = 0;
   #subscribedAt: number[] = [];
@@ -106,7 +107,7 @@ export class Flow {
     } else from.publish(subject, payload);
     const server = this.options.changesServers ? from.info?.server_id : undefined;
     this.fates.push({ since, sentAt, server, arrivedAt: Number.POSITIVE_INFINITY, copies: 0 });
-    this.sizes.push(payload.length);
+    this.#sizes.push(payload.length);
   }
 
   /** Waits until the message arrives that is published `count` messages from now, or a later one. */
@@ -154,7 +155,7 @@ export class Flow {
     const taken = { fates: this.fates, strays: this.#strays };
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     this.#first += this.fates.length;
-    [this.fates, this.sizes, this.#strays, this.#subscribedAt, this.#subscriptions] = [[], [], 0, [], []];
+    [this.fates, this.#sizes, this.#strays, this.#subscribedAt, this.#subscriptions] = [[], [], 0, [], []];
     return taken;
   }
 
@@ -168,7 +169,7 @@ export class Flow {
     this.deliveries++;
     const index = Number(/\d+/.exec(Buffer.from(message.data.subarray(0, 24)).toString())?.[0]) - this.#first;
     const fate = this.fates[index];
-    if (fate === undefined || message.data.length !== this.sizes[index]) this.#strays++;
+    if (fate === undefined || message.data.length !== this.#sizes[index]) this.#strays++;
     else if (fate.copies++ === 0) fate.arrivedAt = performance.now();
   };
 }
