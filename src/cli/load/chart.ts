@@ -2,10 +2,12 @@
 
 import { escaped } from "./html.ts";
 
-export interface Line {
+interface Line {
   readonly name: string;
   /** A CSS color. By default, the lines take those of COLORS in turn. */
   readonly color?: string;
+  /** The lengths of dashes and gaps, as in `stroke-dasharray`. By default, the line is solid. */
+  readonly dashes?: string;
   /** Points for the plot: x on the scale of the chart, y unchanged. */
   readonly points: readonly (readonly [x: number, y: number])[];
 }
@@ -21,7 +23,7 @@ export interface Chart {
   readonly lines: readonly Line[];
 }
 
-const WIDTH = 760;
+export const WIDTH = 760;
 const HEIGHT = 340;
 const LEFT = 70;
 const RIGHT = 170;
@@ -33,9 +35,9 @@ export const COLORS = ["#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#
 
 /** Follows the reader's theme, as the page around the picture does. */
 const STYLE = `<style>
-text{fill:#24292f}.back{fill:#fff}.grid{stroke:#d8dee4}
+text{fill:#24292f}.back{fill:#fff}.grid{stroke:#d8dee4}.mark{fill:none;stroke:#24292f}
 @media(prefers-color-scheme:dark){
-text{fill:#e6edf3}.back{fill:#0d1117}.grid{stroke:#3d444d}}
+text{fill:#e6edf3}.back{fill:#0d1117}.grid{stroke:#3d444d}.mark{stroke:#e6edf3}}
 </style>`;
 
 interface Scale {
@@ -62,7 +64,7 @@ export function lineChart({ title, unit, xUnit, ticks, isLog, lines }: Chart): s
     `<path d="M${LEFT} ${at(down(value))}H${WIDTH - RIGHT}" class="grid"/>`,
     words(LEFT - 8, down(value) + 4, figureText(value), "end"),
   ]);
-  const drawn = lines.map(({ name, points: own, color: chosen }, index) => {
+  const drawn = lines.map(({ name, points: own, color: chosen, dashes = "none" }, index) => {
     const color = chosen ?? COLORS[index % COLORS.length]!;
     const path = own
       .filter(([, value]) => !isLog || value > 0)
@@ -70,9 +72,9 @@ export function lineChart({ title, unit, xUnit, ticks, isLog, lines }: Chart): s
       .join(" ");
     const key = TOP + 12 + index * 20;
     return [
-      `<polyline points="${path}" fill="none" stroke="${color}" stroke-width="2"/>`,
+      `<polyline points="${path}" fill="none" stroke="${color}" stroke-width="2" stroke-dasharray="${dashes}"/>`,
       `<line x1="${WIDTH - RIGHT + 14}" x2="${WIDTH - RIGHT + 34}" y1="${key}" y2="${key}" ` +
-        `stroke="${color}" stroke-width="3"/>`,
+        `stroke="${color}" stroke-width="3" stroke-dasharray="${dashes}"/>`,
       words(WIDTH - RIGHT + 40, key + 4, name, "start"),
     ];
   });
@@ -82,7 +84,7 @@ export function lineChart({ title, unit, xUnit, ticks, isLog, lines }: Chart): s
       .filter(([value]) => value >= x.min && value <= x.max)
       .map(([value, name]) => words(across(value), HEIGHT - BOTTOM + 18, name, "middle")),
     words(LEFT + (WIDTH - LEFT - RIGHT) / 2, HEIGHT - 8, xUnit, "middle"),
-    words(LEFT - 8, TOP - 8, unit, "end"),
+    words(LEFT - 8, TOP - 14, unit, "end"),
     ...drawn.flat(),
   ]);
 }
@@ -96,7 +98,8 @@ export function figureText(value: number | null): string {
   return value.toFixed(size >= 10 ? 1 : size >= 0.1 ? 2 : 3);
 }
 
-function picture(height: number, title: string, parts: readonly string[]): string {
+/** Returns an SVG with a background and a title. `parts` are markup. */
+export function picture(height: number, title: string, parts: readonly string[]): string {
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" ` +
       `font-family="system-ui, sans-serif" font-size="12" role="img" aria-label="${escaped(title)}">`,
@@ -109,13 +112,18 @@ function picture(height: number, title: string, parts: readonly string[]): strin
   ].join("\n");
 }
 
-/** From zero to a round number, or on a logarithmic scale from the smallest value to the largest. */
+/** From zero to a round number, or on a logarithmic scale between powers of ten. */
 function scaleOf(values: readonly number[], isLog: boolean): Scale {
   const finite = values.filter((value) => Number.isFinite(value) && (!isLog || value > 0));
   const [least, most] = [Math.min(...finite), Math.max(...finite)];
-  if (isLog) return { min: least, max: most > least ? most : least + 1, isLog };
-  const min = Math.min(0, least);
-  return { min, max: min + TICKS * roundStep((most - min) / TICKS), isLog };
+  if (isLog) {
+    const min = 10 ** Math.floor(Math.log10(least));
+    return { min, max: Math.max(10 * min, 10 ** Math.ceil(Math.log10(most))), isLog };
+  }
+  // Below zero, one step is kept in reserve, so that a tick can fall on zero.
+  const step = roundStep(least < 0 ? (most - least) / (TICKS - 1) : most / TICKS);
+  const min = step * Math.floor(Math.min(0, least) / step);
+  return { min, max: min + TICKS * step, isLog };
 }
 
 /** The next number above `step` that is easy to read. */
@@ -133,13 +141,14 @@ function part({ min, max, isLog }: Scale, value: number): number {
 }
 
 function evenly({ min, max, isLog }: Scale): number[] {
-  return Array.from({ length: TICKS + 1 }, (_, step) => {
-    const share = step / TICKS;
+  const steps = isLog ? Math.round(Math.log10(max / min)) : TICKS;
+  return Array.from({ length: steps + 1 }, (_, step) => {
+    const share = step / steps;
     return isLog ? min * (max / min) ** share : min + (max - min) * share;
   });
 }
 
-function words(x: number, y: number, text: string, anchor: "start" | "middle" | "end"): string {
+export function words(x: number, y: number, text: string, anchor: "start" | "middle" | "end"): string {
   return `<text x="${at(x)}" y="${at(y)}" text-anchor="${anchor}">${escaped(text)}</text>`;
 }
 
