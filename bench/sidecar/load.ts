@@ -106,9 +106,10 @@ export class Load {
     const before = this.#counters();
     await Bun.sleep(millis);
     const steady = difference(before, this.#counters());
-    this.#publishDue = undefined;
+    for (const schedule of schedules) schedule.end();
     clearInterval(timer);
     const faults = await this.#drained(SILENCE_MILLIS);
+    this.#publishDue = undefined;
     const whole = difference(start, this.#counters());
     return { ...whole, ...faults, steady, latency: whole.messages === 0 ? null : ledger.takeLatency() };
   }
@@ -173,39 +174,51 @@ export class Load {
   }
 }
 
-/** What one application publishes, and when. */
-class Schedule {
+/** What one application publishes, and when. At a fixed rate, a message's delay counts from its planned time,
+ *  so it includes any wait for the window or for this process. */
+export class Schedule {
   readonly #startMillis = performance.now();
+  #endMillis = Number.POSITIVE_INFINITY;
   #publishedCount = 0;
   #requestCount = 0;
   #visitorCount = 0;
 
   constructor(
-    private readonly sender: Application,
-    private readonly ledger: Ledger,
+    private readonly sender: Pick<Application, "index" | "publish" | "request">,
+    private readonly ledger: Pick<Ledger, "underWay">,
     private readonly kind: Kind,
     private readonly traffic: Traffic,
     private readonly senderCount: number,
   ) {}
 
+  /** Plans no more messages. Those that are already due are still published when the window has room. */
+  end(): void {
+    this.#endMillis = performance.now();
+  }
+
   publishDue(): void {
     const { sender, traffic } = this;
     const { perSecond, requestShare = 0, visitorsPerSecond = 0 } = traffic;
     const now = performance.now();
-    const seconds = (now - this.#startMillis) / 1_000 / this.senderCount;
+    if (perSecond === undefined && now >= this.#endMillis) return;
+    const seconds = (Math.min(now, this.#endMillis) - this.#startMillis) / 1_000 / this.senderCount;
     const window =
       traffic.windowCount ?? (perSecond === undefined ? UNPACED_WINDOW_COUNT : PACED_WINDOW_COUNT);
     const dueCount = perSecond === undefined ? Number.POSITIVE_INFINITY : Math.floor(perSecond * seconds);
     while (this.#publishedCount < dueCount && this.ledger.underWay[sender.index]! < window) {
       this.#publishedCount++;
+      const plannedMillis =
+        perSecond === undefined
+          ? now
+          : this.#startMillis + (1_000 * this.#publishedCount * this.senderCount) / perSecond;
       if (this.#requestCount + 1 > this.#publishedCount * requestShare) {
-        sender.publish(this.kind, now);
+        sender.publish(this.kind, plannedMillis);
         continue;
       }
       this.#requestCount++;
       const isVisitor = this.#visitorCount < visitorsPerSecond * seconds;
       if (isVisitor) this.#visitorCount++;
-      sender.request(isVisitor ? "wildcard" : traffic.hasInboxEach ? "literal" : "lasting", now);
+      sender.request(isVisitor ? "wildcard" : traffic.hasInboxEach ? "literal" : "lasting", plannedMillis);
     }
   }
 }
