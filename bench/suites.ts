@@ -2,8 +2,8 @@
 
 import { run as capacity } from "./capacity/capacity.ts";
 import { run as forward } from "./forward/forward.ts";
+import { ifInterrupted, reportSoFar } from "./lib/interruption.ts";
 import { busyCores, machineNotes } from "./lib/machine.ts";
-import { endProgress } from "./lib/progress.ts";
 import { endedBy, leaveOutIf, type Report, type SuiteOptions, type WholeReport } from "./lib/report.ts";
 import { isthmus, natsServer, whyNoNats } from "./lib/systems.ts";
 import { run as logins } from "./logins/logins.ts";
@@ -28,29 +28,57 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   logins: [logins, "logins with a password or a JWT, per second of CPU time"],
 };
 
-/** The suites of the first screen, in its order. */
-export const FIRST_SUITES = ["transition", "sidecar", "tunnel", "forward"];
+/** The suites of the default run, in its order. Each answers one question. */
+export const DEFAULT_SUITES = ["transition", "sidecar", "tunnel"];
 
 /** The suites that can measure Isthmus without a nats-server. */
 const STANDALONE_SUITES = ["transition", "forward"];
 
-/** If a suite fails or is left out, the others go on. Throws for an unknown name. */
-export async function runSuites(names: readonly string[], options: SuiteOptions): Promise<WholeReport> {
+/** Throws for an unknown name. */
+export function checkSuites(names: readonly string[]): void {
   const unknown = names.find((name) => !Object.hasOwn(SUITES, name));
   if (unknown !== undefined)
     throw new Error(`there is no suite "${unknown}"; there are ${Object.keys(SUITES).join(", ")}`);
-  const nats = whyNoNats() === undefined ? natsServer().title : null;
-  const systems = { nats, isthmus: isthmus(options.isthmus[0]).title };
-  const [machine, from] = [machineNotes(), performance.now()];
-  const busy = [await busyCores()];
-  const suites = [];
-  for (const suite of names) {
-    suites.push({ suite, ...(await runSuite(suite, options)) });
-    busy.push(await busyCores());
+}
+
+export class Run {
+  readonly #machine = machineNotes();
+  readonly #startMillis = performance.now();
+  readonly #systems: WholeReport["systems"];
+  readonly #finished: WholeReport["suites"][number][] = [];
+  #busyCores = 0;
+
+  constructor(
+    private readonly names: readonly string[],
+    private readonly options: SuiteOptions,
+  ) {
+    const nats = whyNoNats() === undefined ? natsServer().title : null;
+    this.#systems = { nats, isthmus: isthmus(options.isthmus[0]).title };
   }
-  endProgress();
-  const seconds = Math.round((performance.now() - from) / 1_000);
-  return { machine, systems, busyCores: Math.max(...busy), seconds, suites };
+
+  /** If a suite fails or is left out, the others go on. */
+  async measure(): Promise<void> {
+    this.#busyCores = await busyCores();
+    for (const suite of this.names) {
+      this.#finished.push({ suite, ...(await runSuite(suite, this.options)) });
+      ifInterrupted(undefined);
+      this.#busyCores = Math.max(this.#busyCores, await busyCores());
+    }
+  }
+
+  /** Before the last suite has ended, this is the report of an interrupted run. */
+  report(): WholeReport {
+    const [current, soFar] = [this.names[this.#finished.length], reportSoFar()];
+    return {
+      machine: this.#machine,
+      systems: this.#systems,
+      busyCores: this.#busyCores,
+      seconds: Math.round((performance.now() - this.#startMillis) / 1_000),
+      isQuick: this.options.quick,
+      isInterrupted: current !== undefined,
+      suites: [...this.#finished, ...(soFar === undefined ? [] : [{ suite: current!, ...soFar }])],
+    };
+  }
 }
 
 async function runSuite(name: string, options: SuiteOptions): Promise<Report> {

@@ -2,26 +2,23 @@
 
 import { figureText } from "../../src/cli/load/chart.ts";
 import { latencyOf } from "../lib/histogram.ts";
+import { ifInterrupted } from "../lib/interruption.ts";
 import { progress } from "../lib/progress.ts";
 import { spreadText } from "../lib/ratios.ts";
-import {
-  type Both,
-  type Report,
-  type Series,
-  type SuiteOptions,
-  type SummaryRow,
-  selected,
-} from "../lib/report.ts";
-import { pairedRatio, spread } from "../lib/stats.ts";
-import { both, ONE_CORE_BASELINE, oneCorePair, TITLES, whyNoNats } from "../lib/systems.ts";
+import { type Both, type Report, type Series, type SuiteOptions, selected } from "../lib/report.ts";
+import { pairedRatio, type Spread, spread } from "../lib/stats.ts";
+import { both, oneCorePair, TITLES, whyNoNats } from "../lib/systems.ts";
 import { grouped, type Side, tableFor } from "../lib/table.ts";
 import { unsettledOf, warmUpMillisOf } from "../lib/warm-up.ts";
 import { type Case, forwardCases } from "./cases.ts";
 import type { LoadSpec } from "./frames.ts";
 import { type Method, measure, PACED_PER_SECOND, type Sample, type Samples } from "./measure.ts";
 
-interface Result extends Required<Omit<SummaryRow, "note">> {
-  readonly spec: LoadSpec;
+interface Result extends Case, Record<"perSecond" | "p99Micros" | "cpuMicros", Both<number | null>> {
+  /** nats-server's CPU time ÷ Isthmus's, round by round. */
+  readonly ratios: Spread | null;
+  /** The generator has limited the rate of a system. */
+  readonly isLimited: Both<boolean>;
 }
 
 /** CPU time is exact and the ratio is taken per round, so many short rounds are better than few long ones. */
@@ -37,6 +34,15 @@ export async function run(options: SuiteOptions): Promise<Report> {
   const results: Result[] = [];
   const unsettled: string[] = [];
   const failures: string[] = [];
+  const report = (): Report => ({
+    text: textOf(results, method, options.markdown),
+    figures: results,
+    series: throughput(results),
+    unsettled,
+    leftOut: nats ? [] : [{ what: "the baseline for one hop", why: whyNoNats()! }],
+    failures,
+  });
+  ifInterrupted(report);
   for (const one of selected(forwardCases(options.quick), options.only)) {
     progress(`forward: ${one.name}`);
     try {
@@ -55,21 +61,7 @@ export async function run(options: SuiteOptions): Promise<Report> {
       failures.push(`${one.name}: ${(error as Error).message}`);
     }
   }
-  return {
-    text: textOf(results, method, options.markdown),
-    figures: results,
-    summary: [
-      {
-        title: `One hop on one core; p99 at ${grouped(PACED_PER_SECOND)}/s`,
-        baseline: nats && ONE_CORE_BASELINE,
-        rows: results,
-      },
-    ],
-    series: throughput(results),
-    unsettled,
-    leftOut: nats ? [] : [{ what: "the baseline for one hop", why: whyNoNats()! }],
-    failures,
-  };
+  return report();
 }
 
 /** The pacer needs one sender, one receiver and messages of one size on the wire. */
@@ -88,11 +80,9 @@ function resultOf({ name, spec }: Case, samples: Both<Samples>): Result {
   return {
     name,
     spec,
-    hasTls: spec.tls === "gateway",
     perSecond: medians("perSecond"),
     p99Micros: both((system) => (latencies[system].length === 0 ? null : latencyOf(latencies[system]).p99)),
     cpuMicros: medians("cpuMicros"),
-    ratio: ratios?.median ?? null,
     ratios,
     isLimited: both((system) => (medians("busyShare")[system] ?? 1) < BUSY_SHARE_MIN),
   };
@@ -124,6 +114,7 @@ function throughput(results: readonly Result[]): Series[] {
     .flatMap(([direction, sizes]) =>
       (["nats", "isthmus"] as const).map((system) => ({
         name: `Throughput, ${direction.replace("-to-", " to ")}: ${TITLES[system]}`,
+        system,
         unit: "messages/s",
         xUnit: "B",
         points: sizes

@@ -1,6 +1,7 @@
 // One figure of both systems with its ratio, and the formats of figures.
 
 import { figureText } from "../../src/cli/load/chart.ts";
+import type { Both } from "./report.ts";
 import type { Spread } from "./stats.ts";
 import { tableFor } from "./table.ts";
 
@@ -14,6 +15,10 @@ export interface Ratio {
   readonly isthmus: number | null;
   readonly unit: string;
   readonly better: "lower" | "higher";
+  /** `nats` is the figure of plain gateways, instead of a nats-server in Isthmus's place. */
+  readonly baseline?: "gateways";
+  /** The figures count some of this many messages or calls, as in "50 of 98". */
+  readonly outOf?: Both<number>;
 }
 
 export function ratioOf(
@@ -35,16 +40,10 @@ export function ratiosTable(ratios: readonly Ratio[], isMarkdown: boolean): stri
     figureText(isthmus),
     unit,
     ratio === null ? "" : `${figureText(ratio)}×`,
-    rangeText(rounds),
+    rounds === null ? "" : `${figureText(rounds.min)}–${figureText(rounds.max)}`,
   ]);
   const head = ["figure", "nats-server", "Isthmus", "unit", "ratio", "range"];
   return tableFor(isMarkdown)(head, rows, ["left", "right", "right", "left", "right", "right"]);
-}
-
-/** The lowest and highest ratio, with at most two decimals so that they fit the summary's column. */
-export function rangeText(rounds: Spread | null | undefined): string {
-  const text = (ratio: number) => (ratio < 1 ? ratio.toFixed(2) : figureText(ratio));
-  return rounds ? `${text(rounds.min)}–${text(rounds.max)}` : "";
 }
 
 /** The median, and the range in brackets. */

@@ -2,15 +2,17 @@
 
 import type { Machine } from "./machine.ts";
 import type { Ratio } from "./ratios.ts";
-import type { Spread } from "./stats.ts";
 
 export interface Both<T> {
   nats: T;
   isthmus: T;
 }
 
+/** "nats" is a nats-server in Isthmus's place, and "gateways" is the same deployment with nothing there. */
+export type SystemName = "isthmus" | "nats" | "gateways";
+
 export interface SuiteOptions {
-  /** Fewer cases and shorter rounds: those of the first screen. */
+  /** Fewer cases and shorter rounds: those of the default run. */
   readonly quick: boolean;
   /** Only cases whose name contains this text. */
   readonly only: string;
@@ -37,7 +39,6 @@ export interface Report<Figures = unknown> {
   readonly text: string;
   /** The same for programs, in a shape of the suite's own. */
   readonly figures: Figures;
-  readonly summary?: readonly Section[];
   readonly answer?: AnsweredQuestion;
   readonly series?: readonly Series[];
   /** Cases whose warm-up reached its limit before the JIT compiler was quiet. */
@@ -78,35 +79,11 @@ export interface AnsweredQuestion {
   readonly notes?: readonly string[];
 }
 
-/** A part of the first screen. */
-export interface Section {
-  readonly title: string;
-  /** What Isthmus is compared with; null if it was measured alone. */
-  readonly baseline: string | null;
-  readonly rows: readonly SummaryRow[];
-  readonly note?: string;
-}
-
-export interface SummaryRow {
-  readonly name: string;
-  /** The connections between regions have TLS. */
-  readonly hasTls: boolean;
-  readonly perSecond: Both<number | null>;
-  readonly p99Micros?: Both<number | null>;
-  /** For one message, line or transition. */
-  readonly cpuMicros?: Both<number | null>;
-  /** nats-server ÷ Isthmus, of the CPU time; without that, of p99. Without both, the inverse for the rate. */
-  readonly ratio: number | null;
-  /** The ratios of the individual rounds, if there are several. */
-  readonly ratios?: Spread | null;
-  /** The generator or the machine has limited the rate of a system. */
-  readonly isLimited?: Both<boolean>;
-  readonly note?: string;
-}
-
 /** A line of a plot. The text before the first ": " of its name is the title of the plot. */
 export interface Series {
   readonly name: string;
+  /** Selects the color of the line. */
+  readonly system: SystemName;
   /** Unit of the second number of each point. */
   readonly unit: string;
   /** Unit of the first number. "percentile" and "B" have their own scales; others are linear. */
@@ -124,6 +101,8 @@ export interface WholeReport {
   /** The most cores that other programs kept busy before, between and after the suites. */
   readonly busyCores: number;
   readonly seconds: number;
+  readonly isQuick: boolean;
+  readonly isInterrupted: boolean;
   readonly suites: readonly (Report & { readonly suite: string })[];
 }
 

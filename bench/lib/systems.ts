@@ -18,7 +18,7 @@ export interface System {
   readonly command: readonly string[];
 }
 
-export const TITLES: Both<string> = { nats: "nats-server", isthmus: "Isthmus" };
+export const TITLES = { nats: "nats-server", isthmus: "Isthmus", gateways: "plain gateways" } as const;
 export const NATS_LINE = "2.15";
 
 export function both<T>(of: (system: keyof Both<T>) => T): Both<T> {
@@ -58,8 +58,6 @@ export interface Pair {
   readonly nats: System | null;
   readonly isthmus: System;
 }
-
-export const ONE_CORE_BASELINE = "a nats-server in Isthmus's place, on the same core";
 
 /** Both systems, bound to the same core. There one scheduler thread is nats-server's best setting. */
 export function oneCorePair({ isthmus: [path], env }: Pick<SuiteOptions, "isthmus" | "env">): Pair {

@@ -7,7 +7,7 @@ import { backgroundMicros, cpuMicros } from "../../test/lab/usage.ts";
 import { positive, type SuiteOptions } from "./report.ts";
 
 /** The default limits of a warm-up, for each system and case. */
-export const WARM_UP_SECONDS = { full: 60, quick: 10 };
+export const WARM_UP_SECONDS = { full: 60, quick: 2 };
 /** The compiler is quiet when it stays below this share of the CPU time for this many rounds in a row. */
 const QUIET_SHARE = 0.05;
 const QUIET_ROUNDS = 2;

@@ -1,6 +1,7 @@
 // Controls a process that plays a role in a case: sends one request at a time and waits for its response. The
 // script of that process calls `answer`.
 
+import { killAtExit } from "./interruption.ts";
 import { onCores } from "./machine.ts";
 
 interface Reply {
@@ -23,6 +24,7 @@ export class Worker<Question, Answer> {
       stderr: "inherit",
       ipc: (reply: Reply) => this.#reply(reply),
     });
+    killAtExit(this.#child);
     void this.#child.exited.then((code) => this.#reply({ error: `the load process ended with ${code}` }));
   }
 

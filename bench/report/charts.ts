@@ -1,29 +1,34 @@
-// Groups the series of all suites into plots and scales their axes, for both the HTML page and the SVG files.
+// Groups the series of a suite into plots and scales their axes, for both the HTML page and the SVG files.
 
-import type { Chart } from "../../src/cli/load/chart.ts";
-import type { Series, WholeReport } from "../lib/report.ts";
+import { type Chart, COLORS } from "../../src/cli/load/chart.ts";
+import type { Report, Series, SystemName } from "../lib/report.ts";
 
 const TITLE_END = ": ";
 /** The ratio of the largest to the smallest value from which on y is logarithmic. */
 const LOG_FROM = 30;
 const PERCENTILES = [0, 50, 90, 99, 99.9, 99.99] as const;
 
-export function chartsOf(report: WholeReport): Chart[] {
-  const groups = new Map<string, Series[]>();
-  for (const { suite, series } of report.suites) {
-    for (const one of series ?? []) {
-      if (one.points.length === 0) continue;
-      const key = [suite, titleOf(one), one.unit, one.xUnit].join("\n");
-      groups.set(key, [...(groups.get(key) ?? []), one]);
-    }
-  }
-  return [...groups.values()].map(chartOf);
+export const SYSTEM_COLORS: Record<SystemName, string> = {
+  isthmus: COLORS[0],
+  nats: COLORS[1],
+  gateways: COLORS[3],
+};
+/** For several lines of one system in one plot. */
+const DASHES = ["none", "6 3", "2 3", "8 3 2 3"];
+
+export function chartsOf({ series = [] }: Report): Chart[] {
+  const drawn = series.filter(({ points }) => points.length > 0);
+  return [...Map.groupBy(drawn, (one) => [titleOf(one), one.unit, one.xUnit].join("\n")).values()].map(
+    chartOf,
+  );
 }
 
 function chartOf(all: readonly Series[]): Chart {
   const { unit, xUnit = "", linear = false } = all[0]!;
   const lines = all.map((series) => ({
     name: nameOf(series),
+    color: SYSTEM_COLORS[series.system],
+    dashes: DASHES[all.filter(({ system }) => system === series.system).indexOf(series) % DASHES.length]!,
     points: series.points.map(([x, y]) => [placeOf(x, xUnit), y] as const),
   }));
   const values = lines.flatMap(({ points }) => points.map(([, y]) => y)).filter((y) => y > 0);

@@ -11,7 +11,6 @@ import type { Sample } from "./rounds.ts";
 
 export interface MixResult {
   readonly variant: string;
-  readonly hasTls: boolean;
   readonly mix: string;
   readonly warmUp: WarmUp | null;
   readonly systems: readonly Figures[];
@@ -42,12 +41,16 @@ export interface Figures extends Faults {
   readonly pathRatio: Spread | null;
   /** For each further Isthmus: its figures ÷ those of the first one, round by round. */
   readonly change: Readonly<Record<keyof typeof COMPARED, Spread | null>> | null;
+  /** The figures of each round, in the order in which the systems took turns. */
+  readonly rounds: readonly Readonly<Record<Measure, number>>[];
   readonly ratioOf: "CPU" | "bytes/s";
   /** What other than this system has limited the rate; null if nothing has. */
   readonly limit: "machine" | "generator" | null;
   /** Share of a fixed rate that has arrived in time. */
   readonly keptShare: number;
 }
+
+export type Measure = "perSecond" | "cpuMicros" | "pathMicros" | "p50Millis" | "p99Millis";
 
 /** A thread or a machine that is busier than this is a limit. */
 const FULL_SHARE = 0.85;
@@ -86,7 +89,7 @@ export function figuresOf(
     system: middle.title,
     isNats: middle.isNats,
     isPlain: middle.isPlain ?? false,
-    perSecond: median(({ steady }) => (1_000 * steady.messages) / steady.millis),
+    perSecond: median(messagesPerSecond),
     bytesPerSecond: median(bytesPerSecond),
     cpuMicros: isIdle ? null : spread(samples.map(cpuMicros)),
     pathMicros: isIdle ? null : spread(samples.map(pathMicros)),
@@ -99,6 +102,13 @@ export function figuresOf(
     ratio: against(nats, isIdle ? coreShare : cpuMicros),
     pathRatio: against(gateways, pathMicros),
     change: middle.isNats || first === samples ? null : changeOf(samples, first),
+    rounds: samples.map((sample) => ({
+      perSecond: messagesPerSecond(sample),
+      cpuMicros: cpuMicros(sample),
+      pathMicros: pathMicros(sample),
+      p50Millis: COMPARED.p50(sample) / 1e3,
+      p99Millis: COMPARED.p99(sample) / 1e3,
+    })),
     ratioOf,
     limit: limitOf(median),
     keptShare: perSecond ? median(({ steady }) => (1_000 * steady.completed) / steady.millis) / perSecond : 1,
@@ -132,6 +142,10 @@ function pathMicros(sample: Sample): number {
 
 function coreShare({ middleMicros, millis }: Sample): number {
   return (middleMicros[0]! + middleMicros[1]!) / 2 / millis / 1_000;
+}
+
+function messagesPerSecond({ steady }: Sample): number {
+  return (1_000 * steady.messages) / steady.millis;
 }
 
 function bytesPerSecond({ steady }: Sample): number {

@@ -23,6 +23,8 @@ export interface Mix {
   readonly traffic: Traffic;
   /** Runs right before each round, and is not measured. */
   readonly overload?: Traffic;
+  /** Each round starts on an empty path, so a backlog needs time to show. */
+  readonly roundMillisMin?: number;
 }
 
 const RATE = { perSecond: 20_000 } as const;
@@ -46,6 +48,11 @@ export const MIXES = {
   "old-requests-20k": {
     title: "1 % requests, an inbox each, 20,000/s",
     traffic: { kind: "event", requestShare: 0.01, hasInboxEach: true, ...RATE },
+  },
+  "inbox-each-20k": {
+    title: "10 % requests, an inbox each, 20,000/s",
+    traffic: { kind: "event", requestShare: 0.1, hasInboxEach: true, ...RATE },
+    roundMillisMin: 2_000,
   },
   "old-requests": {
     title: "10 % requests, an inbox each, max. rate",
@@ -88,13 +95,12 @@ export const VARIANTS = {
   default: {
     ...GUIDE,
     title: "TLS, 10 ms, default compression",
-    quickMixes: ["events", "events-2k", "inboxes-20k"],
+    quickMixes: ["events", "events-2k", "inbox-each-20k"],
   },
   off: {
     ...GUIDE,
     title: "TLS, 10 ms, compression off",
     isCompressed: false,
-    quickMixes: ["events", "requests"],
   },
   clear: {
     ...GUIDE,

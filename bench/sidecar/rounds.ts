@@ -111,13 +111,19 @@ export class Rounds {
     return await Promise.all(measured);
   }
 
-  async #sample(side: Side, { traffic, overload }: Mix, millis: number): Promise<Sample> {
+  async #sample(side: Side, mix: Mix, millis: number): Promise<Sample> {
+    const { traffic, overload } = mix;
     const pids = side.path.middles.slice(0, 2).map(({ process }) => process.pid);
     for (const pid of pids) resetPeak(pid);
     const earlier = overload && (await this.#round(side, overload, 0, Math.min(OVERLOAD_MILLIS, millis)));
     const [before, wanBefore] = [await received(side), this.network.bytes()];
     const { leadMillis, roundMillisMin = 0 } = this.variant;
-    const round = await this.#round(side, traffic, leadMillis, Math.max(millis, roundMillisMin));
+    const round = await this.#round(
+      side,
+      traffic,
+      leadMillis,
+      Math.max(millis, roundMillisMin, mix.roundMillisMin ?? 0),
+    );
     const wanBytes = this.network.bytes() - wanBefore;
     const after = await received(side);
     const fastShare = (after.fast - before.fast) / (after.all - before.all);

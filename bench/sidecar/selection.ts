@@ -8,18 +8,6 @@ import { MIXES, type Mix, VARIANTS, type Variant } from "./mixes.ts";
 import type { Middle } from "./path.ts";
 import type { Method } from "./rounds.ts";
 
-export const SIDECAR_HELP = `options of the suite sidecar
-  --mix A,B         ${Object.keys(MIXES).slice(0, 9).join(", ")},
-                    ${Object.keys(MIXES).slice(9).join(", ")}
-  --variant A,B     default, off (no compression), clear (nor TLS), far (150 ms);
-                    with --mix the default is default,off
-  --system A,B      isthmus, nats (nats-servers in the sidecars' place), gateways (no sidecars)
-  --rounds N        rounds of each system (default 5)
-  --seconds N       duration of a round (default 1)
-  --rate N          publications per second, instead of the mix's own rate
-  --set YAML        keys for the sidecars' configuration, such as 'fast_path: false'
-  --isthmus PATH    repeat it to compare the CPU time, delay, memory and WAN bytes with the first one's`;
-
 export interface Selection {
   readonly variants: readonly { readonly variant: Variant; readonly mixes: readonly Mix[] }[];
   readonly middles: readonly Middle[];
@@ -30,7 +18,7 @@ export interface Selection {
 /** Throws for an unknown name or a bad number, and says what is accepted. */
 export function selectionOf(options: SuiteOptions): Selection {
   const { quick, mix } = options;
-  const usual = quick || mix !== undefined ? "default,off" : Object.keys(VARIANTS).join();
+  const usual = quick ? "default" : mix !== undefined ? "default,off" : Object.keys(VARIANTS).join();
   const rate = options.rate === undefined ? undefined : positive("--rate", options.rate);
   const variants = named<Variant>("--variant", VARIANTS, options.variant ?? usual).map((variant) => {
     const names = mix ?? ((quick && variant.quickMixes) || variant.mixes).join();
@@ -69,11 +57,8 @@ function middlesOf({ isthmus: paths, env, set, system = "gateways,nats,isthmus" 
 }
 
 function atRate(mix: Mix, perSecond: number | undefined): Mix {
-  if (perSecond === undefined || !/, (maximum throughput|[\d,]+\/s)$/.test(mix.title)) return mix;
-  const title = mix.title.replace(
-    /(maximum throughput|[\d,]+\/s)$/,
-    `${perSecond.toLocaleString("en-US")}/s`,
-  );
+  if (perSecond === undefined || !/, (max\. rate|[\d,]+\/s)$/.test(mix.title)) return mix;
+  const title = mix.title.replace(/(max\. rate|[\d,]+\/s)$/, `${perSecond.toLocaleString("en-US")}/s`);
   return { ...mix, title, traffic: { ...mix.traffic, perSecond } };
 }
 

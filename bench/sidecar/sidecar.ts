@@ -2,20 +2,33 @@
 // application. The same run measures two baselines: nats-servers in the sidecars' place, and plain gateways.
 
 import { whyNoWan } from "../../test/lab/wan/wan.ts";
+import { ifInterrupted } from "../lib/interruption.ts";
 import { progress } from "../lib/progress.ts";
 import type { Report, SuiteOptions } from "../lib/report.ts";
 import { unsettledOf } from "../lib/warm-up.ts";
+import { answerOf } from "./answer.ts";
 import { figuresOf, type MixResult } from "./figures.ts";
 import { startGateways } from "./gateways.ts";
 import { type Middle, startPath } from "./path.ts";
 import { Rounds } from "./rounds.ts";
 import { type Selection, selectionOf } from "./selection.ts";
-import { seriesOf, summaryOf, textOf } from "./text.ts";
+import { seriesOf, textOf } from "./text.ts";
 
 export async function run(options: SuiteOptions): Promise<Report> {
   const selection = selectionOf(options);
   const results: MixResult[] = [];
   const failures: string[] = [];
+  const why = whyNoWan();
+  const notes = why === undefined ? [] : [`The WAN is a proxy, not a real round trip: ${why}.`];
+  const report = (): Report => ({
+    text: [textOf(results, selection.method, options.markdown), ...notes].join("\n"),
+    figures: results,
+    answer: answerOf(results, notes),
+    series: results.flatMap(seriesOf),
+    unsettled: results.flatMap(({ variant, mix, warmUp }) => unsettledOf(`${mix}; ${variant}`, warmUp)),
+    failures: [...failures, ...results.flatMap(faultsOf)],
+  });
+  ifInterrupted(report);
   for (const one of selection.variants) {
     try {
       await runVariant(selection, one, results);
@@ -23,16 +36,7 @@ export async function run(options: SuiteOptions): Promise<Report> {
       failures.push(`${one.variant.title}: ${(error as Error).message}`);
     }
   }
-  const why = whyNoWan();
-  const notes = why === undefined ? [] : [`The WAN is a proxy, not a real round trip: ${why}.`];
-  return {
-    text: [textOf(results, selection.method, options.markdown), ...notes].join("\n"),
-    figures: results,
-    summary: summaryOf(results, notes[0]),
-    series: results.flatMap(seriesOf),
-    unsettled: results.flatMap(({ variant, mix, warmUp }) => unsettledOf(`${mix}; ${variant}`, warmUp)),
-    failures: [...failures, ...results.flatMap(faultsOf)],
-  };
+  return report();
 }
 
 async function runVariant(
@@ -58,7 +62,7 @@ async function runVariant(
       const systems = samples.flatMap((own, at) =>
         own.length === 0 ? [] : [figuresOf(mix, middles[at]!, own, baselines)],
       );
-      results.push({ variant: variant.title, hasTls: variant.hasTls, mix: mix.title, warmUp, systems });
+      results.push({ variant: variant.title, mix: mix.title, warmUp, systems });
     }
   } finally {
     await rounds.stop();

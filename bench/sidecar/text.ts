@@ -2,8 +2,7 @@
 
 import { figureText } from "../../src/cli/load/chart.ts";
 import { spreadText } from "../lib/ratios.ts";
-import type { Section, Series, SummaryRow } from "../lib/report.ts";
-import { both } from "../lib/systems.ts";
+import type { Series } from "../lib/report.ts";
 import { grouped, type Side, tableFor } from "../lib/table.ts";
 import { COMPARED, type Figures, type MixResult } from "./figures.ts";
 import type { Method } from "./rounds.ts";
@@ -67,55 +66,13 @@ function changesOf(mixes: readonly MixResult[], isMarkdown: boolean): string[] {
   ];
 }
 
-/** A section for each variant, and one that compares the first variant with plain gateways. The last section
- *  has the `note`. */
-export function summaryOf(results: readonly MixResult[], note: string | undefined): Section[] {
-  const sections: Section[] = [...Map.groupBy(results, ({ variant }) => variant)].map(([variant, mixes]) => ({
-    title: `Two sidecars: ${variant}`,
-    baseline: "a nats-server in each sidecar's place, which does not compress",
-    rows: mixes.map((mix) => summaryRowOf(mix, false)),
-  }));
-  const plain = results.filter(
-    ({ variant, systems }) => variant === results[0]!.variant && systems.some(({ isPlain }) => isPlain),
-  );
-  if (plain.length > 0) {
-    sections.push({
-      title: `Two sidecars and their clusters together: ${plain[0]!.variant}`,
-      baseline: "the same clusters with plain gateways and no sidecars",
-      rows: plain.map((mix) => summaryRowOf(mix, true)),
-    });
-  }
-  return sections.map((one) => (note !== undefined && one === sections.at(-1) ? { ...one, note } : one));
-}
-
-function summaryRowOf({ mix, hasTls, systems }: MixResult, isWholePath: boolean): SummaryRow {
-  const compared = systems.filter(({ isNats, isPlain }) => !isNats || isPlain === isWholePath);
-  const figures = both((system) => compared.find(({ isNats }) => isNats === (system === "nats")));
-  const faults = compared.flatMap((one) => faultsOf(one).map((fault) => `${one.system}: ${fault}`));
-  const ratios = figures.isthmus?.[isWholePath ? "pathRatio" : "ratio"] ?? null;
-  const isUnpaced = mix.endsWith("max. rate");
-  return {
-    name: mix,
-    hasTls,
-    perSecond: both((system) => figures[system]?.perSecond ?? null),
-    p99Micros: both((system) => figures[system]?.latency?.p99 ?? null),
-    cpuMicros: both((system) => figures[system]?.[isWholePath ? "pathMicros" : "cpuMicros"]?.median ?? null),
-    ratio: ratios?.median ?? null,
-    ratios,
-    isLimited: both((system) => {
-      const { limit = null, keptShare = 1 } = figures[system] ?? {};
-      return limit !== null && (isUnpaced || keptShare < KEPT_SHARE_MIN);
-    }),
-    ...(faults.length === 0 ? {} : { note: `${mix}: ${faults.join(", ")}` }),
-  };
-}
-
 /** The distribution of the latency at a fixed rate. At maximum throughput it only shows the size of the
  *  window. */
 export function seriesOf({ variant, mix, systems }: MixResult): Series[] {
   if (!mix.endsWith("/s")) return [];
-  return systems.map(({ system, latency }) => ({
-    name: `${mix}; ${variant}: ${system}`,
+  return systems.map(({ system, isNats, isPlain, latency }) => ({
+    name: `Delay of ${mix} (${variant}): ${system}`,
+    system: isPlain ? "gateways" : isNats ? "nats" : "isthmus",
     unit: "ms",
     xUnit: "percentile",
     points: (latency?.curve ?? []).map(([percentile, micros]) => [percentile, micros / 1e3] as const),

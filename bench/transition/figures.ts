@@ -1,9 +1,8 @@
 // Calculates ratios, plots and lost messages from the samples of a case.
 
-import { figureText } from "../../src/cli/load/chart.ts";
-import type { Interval, Latency } from "../lib/live.ts";
+import type { Latency } from "../lib/live.ts";
 import { type Ratio, ratioOf } from "../lib/ratios.ts";
-import type { Both, Section, Series, SummaryRow } from "../lib/report.ts";
+import type { Both, Series } from "../lib/report.ts";
 import { pairedRatio, spread } from "../lib/stats.ts";
 import { both, TITLES } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
@@ -11,7 +10,7 @@ import type { WarmUp } from "../lib/warm-up.ts";
 import type { Case } from "./cases.ts";
 import type { ChurnSample } from "./churn.ts";
 import type { MovingSample } from "./moving.ts";
-import { LIVE_PER_SECOND, type LiveSample, type ReceivingSample, SINGLE_SUBJECTS_MAX } from "./receiving.ts";
+import { type LiveSample, type ReceivingSample, SINGLE_SUBJECTS_MAX } from "./receiving.ts";
 import type { SendingSample, ThresholdSample } from "./sending.ts";
 import { roundOf } from "./steps.ts";
 
@@ -99,66 +98,21 @@ export function ratiosOf({ spec, samples }: CaseResult): Ratio[] {
   return rows(name, samples as Both<ChurnSample | null>, CHURN);
 }
 
-/** The rows for the first screen: lines or transitions per second, and what happens to live traffic. */
-export function summaryOf(results: readonly CaseResult[], baseline: string | null): Section {
-  const rows = results.flatMap((result): SummaryRow[] => {
-    const { kind, spec } = result.spec;
-    if (kind === "move") return [moveRow(spec.subjects, ratiosOf(result))];
-    if (kind !== "receive" && kind !== "send") return [];
-    const ratios = ratiosOf(result);
-    const figure = (...ends: string[]) => ratios.find(({ name }) => ends.some((end) => name.endsWith(end)));
-    const lines = grouped(spec.accounts * spec.subjects);
-    const verb = kind === "receive" ? "received" : "sent";
-    if (spec.live) {
-      const p99Micros = figure("live p99 during")!;
-      const name = `live traffic, ${lines} lines ${verb}`;
-      const during = both((system) => livesOf(result.samples[system]).map((live) => live.during));
-      const perSecond = both((system) => deliveredPerSecond(during[system], kind));
-      const lost = both((system) => lostText(during[system]));
-      const where = "isKnown" in spec && !spec.isKnown ? " in a new account" : "";
-      const theirs = baseline === null ? "" : `, nats-server ${lost.nats}`;
-      const note = `Live messages lost${where}: Isthmus ${lost.isthmus}${theirs}.`;
-      // The p99 of a system that has lost messages is only that of the others.
-      const isComparable = [...during.nats, ...during.isthmus].every((interval) => interval.lost === 0);
-      const ratio = isComparable ? p99Micros.ratio : null;
-      return [{ name, hasTls: true, perSecond, p99Micros, ratio, note }];
-    }
-    const perSecond = figure(": transitions", `: lines ${verb}`);
-    if (perSecond === undefined) return [];
-    const isLines = perSecond.unit === "lines/s";
-    const cpuMicros = figure(isLines ? "CPU per line" : "CPU per transition")!;
-    const shape = `${grouped(spec.accounts)} accounts × ${grouped(spec.subjects)}`;
-    const name = `${isLines ? "lines" : "transitions"} ${verb}, ${shape}`;
-    return [{ name, hasTls: true, perSecond, cpuMicros, ratio: cpuMicros.ratio, ratios: cpuMicros.ratios }];
-  });
-  return { title: "Mode transition to interest-only", baseline, rows };
-}
-
-function moveRow(subjects: number, [millis]: readonly Ratio[]): SummaryRow {
-  const perSecond = both((system) => millis![system] && (subjects * 1_000) / millis![system]);
-  const note = `A tunnel applies the difference after ${figureText(millis!.isthmus)} ms.`;
-  const name = `another remote server, ${grouped(subjects)} lines`;
-  return { name, hasTls: true, perSecond, ratio: millis!.ratio, ratios: millis!.ratios, note };
-}
-
-/** While interest is received, every other live message is one that nobody wants. */
-function deliveredPerSecond(during: readonly Interval[], kind: "receive" | "send"): number | null {
-  const shares = during.map(({ count, lost }) => count / Math.max(1, count + lost));
-  return shares.length === 0 ? null : (middle(shares) * LIVE_PER_SECOND) / (kind === "receive" ? 2 : 1);
-}
-
-function lostText(during: readonly Interval[]): string {
-  const sum = (of: "lost" | "count"): number => during.reduce((total, one) => total + one[of], 0);
-  return `${grouped(sum("lost"))} of ${grouped(sum("lost") + sum("count"))}`;
-}
-
 /** The maximum latency of live messages over the time of a switch. */
 export function seriesOf({ spec, samples }: CaseResult): Series[] {
   if (spec.kind !== "receive" && spec.kind !== "send") return [];
+  const lives = Object.values(samples).flatMap(livesOf);
+  // A line across lost messages would look like their delay.
+  if (lives.some(({ during }) => during.lost > 0)) return [];
+  const account = "isKnown" in spec.spec && !spec.spec.isKnown ? "a new account" : "a known account";
+  const verb = spec.kind === "send" ? "sent" : "received";
+  const title = `Delay of live messages while the subscriptions of ${account} are ${verb}`;
   return (["nats", "isthmus"] as const).flatMap((system) => {
     const points = livesOf(samples[system])[0]?.timeline;
-    const name = `Delay of live messages, ${spec.name}: ${TITLES[system]}`;
-    return points === undefined ? [] : [{ name, unit: "µs", xUnit: "ms", points }];
+    const name = `${title}: ${TITLES[system]}`;
+    return points === undefined
+      ? []
+      : [{ name, system, unit: "µs", xUnit: "ms since the transition began", points }];
   });
 }
 
@@ -171,10 +125,10 @@ export function lossesOf({ spec, samples }: CaseResult, system: keyof Both<unkno
       : livesOf(sample).flatMap(({ before, during, after }) => [before, during, after]);
   return intervals
     .filter(({ lost, duplicated }) => lost + duplicated > 0)
-    .map(
-      (one) =>
-        `${spec.name}: ${TITLES[system]} lost ${lostText([one])} messages, duplicated ${one.duplicated}`,
-    );
+    .map(({ lost, count, duplicated }) => {
+      const share = `${grouped(lost)} of ${grouped(lost + count)}`;
+      return `${spec.name}: ${TITLES[system]} lost ${share} messages, duplicated ${duplicated}`;
+    });
 }
 
 function rows<Sample>(name: string, sides: Both<Sample | null>, figures: readonly Row<Sample>[]): Ratio[] {
@@ -218,7 +172,7 @@ function memory(): Row<ReceivingSample> {
   return ["memory per entry", "B", "lower", ({ entryBytes }) => entryBytes];
 }
 
-function livesOf(sample: unknown): LiveSample[] {
+export function livesOf(sample: unknown): LiveSample[] {
   const known = sample as ReceivingSample | SendingSample | null;
   if (known === null) return [];
   return ("rounds" in known ? known.rounds : [known]).flatMap(({ live }) => live ?? []);

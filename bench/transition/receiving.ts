@@ -92,7 +92,7 @@ export async function* receiveInterest(
   if (spec.isKnown) link.sendText(`RS- ${accountName(0)} somebody.else\r\n`);
   await link.answered();
   const chunks = listsOf(0, spec.accounts, spec.subjects, live === null ? [] : [WANTED]);
-  const settles = spec.accounts * spec.subjects >= 10_000 ? SETTLE_MILLIS : 0;
+  const settles = !spec.live && spec.accounts * spec.subjects >= 10_000 ? SETTLE_MILLIS : 0;
   const memory = await settledBytes(system.pid, settles);
   live?.start();
   const wanStart = link.sink.messageBytes;

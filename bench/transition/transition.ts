@@ -6,28 +6,25 @@ import type { Member } from "../../test/lab/member.ts";
 import { HostTunnel } from "../../test/lab/topology/host-tunnel.ts";
 import { World } from "../../test/lab/topology/world.ts";
 import { quiet } from "../../test/lab/usage.ts";
+import { ifInterrupted } from "../lib/interruption.ts";
 import { pinning } from "../lib/machine.ts";
 import { progress } from "../lib/progress.ts";
 import { ratiosTable } from "../lib/ratios.ts";
 import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
-import {
-  ONE_CORE_BASELINE,
-  oneCorePair,
-  type Pair,
-  type System,
-  startGateway,
-  whyNoNats,
-} from "../lib/systems.ts";
+import { oneCorePair, type Pair, type System, startGateway, whyNoNats } from "../lib/systems.ts";
 import type { Tls } from "../lib/tls.ts";
 import { jitShareOf, unsettledOf, warmUp, warmUpMillisOf } from "../lib/warm-up.ts";
 import { Worker } from "../lib/worker.ts";
+import { answerOf } from "./answer.ts";
 import { type Case, transitionCases } from "./cases.ts";
-import { type CaseResult, lossesOf, ratiosOf, seriesOf, summaryOf } from "./figures.ts";
+import { type CaseResult, lossesOf, ratiosOf, seriesOf } from "./figures.ts";
 import type { Answer, Question } from "./messages.ts";
 import { accountName, type TestedSystem } from "./remote-region.ts";
 
 const LOAD_SCRIPT = new URL("load-process.ts", import.meta.url).pathname;
 const WARM_UP_ROUND_MILLIS = 500;
+/** Each case has new processes, which all need a warm-up of their own. */
+const QUICK_WARM_UP_MILLIS = 1_000;
 
 const METHOD = [
   "Gateway connections have mutual TLS in both systems; clients connect without TLS.",
@@ -37,10 +34,13 @@ const METHOD = [
 
 export async function run(options: SuiteOptions): Promise<Report> {
   const cases = selected(transitionCases(options.quick), options.only);
-  const [systems, warmUpMillisMax] = [oneCorePair(options), warmUpMillisOf(options)];
+  const systems = oneCorePair(options);
+  const warmUpMillisMax = Math.min(warmUpMillisOf(options), options.quick ? QUICK_WARM_UP_MILLIS : Infinity);
   const results: CaseResult[] = [];
   const failures: string[] = [];
   const leftOut = systems.nats ? [] : ["the baseline for mode transitions"];
+  const report = () => reportOf(results, failures, leftOut, options.markdown);
+  ifInterrupted(report);
   for (const spec of cases) {
     progress(`transition: ${spec.name}`);
     try {
@@ -50,13 +50,17 @@ export async function run(options: SuiteOptions): Promise<Report> {
       failures.push(`${spec.name}: ${(error as Error).message}`);
     }
   }
+  return report();
+}
+
+function reportOf(results: CaseResult[], failures: string[], leftOut: string[], isMarkdown: boolean): Report {
   const ratios = results.flatMap(ratiosOf);
   // What nats-server loses is reported, but does not fail the run.
   const remarks = results.flatMap((result) => lossesOf(result, "nats"));
   return {
-    text: [ratiosTable(ratios, options.markdown), "", ...remarks, ...METHOD].join("\n"),
+    text: [ratiosTable(ratios, isMarkdown), "", ...remarks, ...METHOD].join("\n"),
     figures: ratios,
-    summary: [summaryOf(results, systems.nats && ONE_CORE_BASELINE)],
+    answer: answerOf(results),
     series: results.flatMap(seriesOf),
     unsettled: results.flatMap((result) => unsettledOf(result.spec.name, result.warmUp)),
     leftOut: leftOut.map((what) => ({ what, why: whyNoNats()! })),

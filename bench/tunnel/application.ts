@@ -20,6 +20,7 @@ export interface Calls {
   readonly count: number;
   readonly failed: number;
   /** A call that failed counts with the timeout. */
+  readonly medianMillis: number;
   readonly p99Millis: number;
   /** For each call: the second of the load in which it began, and the seconds that it took. */
   readonly times: readonly (readonly [at: number, seconds: number])[];
@@ -92,6 +93,7 @@ async function repeated(
     times: results.map((each, at) => [seconds[at]!, (each ?? TIMEOUT_MILLIS) / 1e3]),
     count: results.length,
     failed: results.filter((each) => each === null).length,
+    medianMillis: millis[millis.length >> 1]!,
     p99Millis: millis[Math.ceil(millis.length * 0.99) - 1]!,
   };
 }

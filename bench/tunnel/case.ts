@@ -3,14 +3,7 @@
 import { figureText } from "../../src/cli/load/chart.ts";
 import type { Delivery } from "../../test/lab/traffic/delivery.ts";
 import type { Fared } from "../../test/lab/traffic/watched.ts";
-import {
-  type Both,
-  type Report,
-  type Section,
-  type Series,
-  type SuiteOptions,
-  selected,
-} from "../lib/report.ts";
+import { type Both, type Report, type Series, type SuiteOptions, selected } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
 
@@ -23,9 +16,8 @@ export interface Case {
   measure(options: SuiteOptions): Promise<Outcome>;
 }
 
-export interface Outcome extends Pick<Report, "unsettled" | "leftOut"> {
+export interface Outcome extends Pick<Report, "answer" | "unsettled" | "leftOut"> {
   readonly rows: readonly Row[];
-  readonly summary?: Section;
   readonly series?: readonly Series[];
   /** Messages that the tunnels lost, duplicated or changed. */
   readonly failures?: readonly string[];

@@ -8,16 +8,10 @@ import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { type Delivery, totalOf } from "../../test/lab/traffic/delivery.ts";
 import { memoryOf } from "../../test/lab/usage.ts";
 import { whyNoWan } from "../../test/lab/wan/wan.ts";
-import type { Both, Section, Series, SuiteOptions } from "../lib/report.ts";
-import { both } from "../lib/systems.ts";
-import {
-  application,
-  type CallKind,
-  type Calls,
-  callRows,
-  failedText,
-  TIMEOUT_MILLIS,
-} from "./application.ts";
+import { type Ratio, ratioOf } from "../lib/ratios.ts";
+import type { AnsweredQuestion, Both, Series, SuiteOptions } from "../lib/report.ts";
+import { both, TITLES } from "../lib/systems.ts";
+import { application, type CallKind, type Calls, callRows, TIMEOUT_MILLIS } from "./application.ts";
 import {
   type Case,
   faultsOf,
@@ -47,6 +41,7 @@ import {
   leaderAt,
   ROUND_TRIP_MILLIS,
   receivedBytes,
+  SERVER_COUNT,
   startJetStream,
 } from "./regions.ts";
 
@@ -61,7 +56,6 @@ const SMALL_EVENTS_PER_SECOND = 20;
 interface Beside {
   readonly account: string;
   readonly whose: string;
-  /** The first screen shows the first kind. */
   readonly kinds: readonly CallKind[];
 }
 
@@ -169,7 +163,7 @@ function caseOf(name: string, says: string, filler: Filler, beside: Beside, isHe
     });
     const outcome = {
       rows: rowsOf(measured, beside, isHeadline),
-      ...(isHeadline ? { summary: summaryOf(measured), series: seriesOf(measured) } : {}),
+      ...(isHeadline ? { answer: answerOf(measured), series: seriesOf(measured) } : {}),
     };
     // The backlog of gateways can take longer to drain than a quick run takes.
     if (options.quick) return outcome;
@@ -249,39 +243,54 @@ function lossRows(fared: Both<Fared>): Row[] {
   ];
 }
 
-function summaryOf(measured: Both<Measured>): Section {
-  const perSecond = both((system) => measured[system].arrivedPerSecond);
-  const p99Micros = both((system) => measured[system].calls[0]!.p99Millis * 1e3);
-  const failed = both((system) => failedText(measured[system].calls[0]!));
-  const wan = whyNoWan() === undefined ? "" : " (a proxy)";
+function answerOf(measured: Both<Measured>): AnsweredQuestion {
+  const row = (
+    name: string,
+    unit: string,
+    better: Ratio["better"],
+    of: (one: Measured) => number,
+  ): Ratio => ({
+    ...ratioOf(name, unit, better, of(measured.nats), of(measured.isthmus)),
+    baseline: "gateways",
+  });
+  const failed = (name: string, at: number): Ratio => ({
+    ...row(name, "calls", "lower", ({ calls }) => calls[at]!.failed),
+    outOf: both((system) => measured[system].calls[at]!.count),
+  });
+  const requests = "Requests of the other account";
   return {
-    title: `Tunnels in a super-cluster: TLS, a congested link of 20 Mbit/s, ${ROUND_TRIP_MILLIS} ms${wan}`,
-    baseline: "the same super-cluster with plain gateways",
+    question: "What happens on a congested link?",
+    setup:
+      `Two regions of ${SERVER_COUNT} nats-servers share a link of 20 Mbit/s, with TLS and a round trip of ` +
+      `${ROUND_TRIP_MILLIS} ms. One account fills the link with three JetStream mirrors that catch up, while ` +
+      "another account goes on working. Isthmus runs as a tunnel beside each server.",
     rows: [
-      {
-        name: "mirrors of JSON catch up",
-        hasTls: true,
-        perSecond,
-        ratio: perSecond.isthmus / perSecond.nats,
-      },
-      {
-        name: "requests of another tenant meanwhile",
-        hasTls: true,
-        perSecond: both(() => null),
-        p99Micros,
-        ratio: p99Micros.nats / p99Micros.isthmus,
-      },
+      row("Mirrors of JSON messages: messages copied", "/s", "higher", (one) => one.arrivedPerSecond),
+      row(`${requests}: median response time`, "ms", "lower", ({ calls }) => calls[0]!.medianMillis),
+      row(
+        `${requests}: 99th percentile of the response time`,
+        "ms",
+        "lower",
+        ({ calls }) => calls[0]!.p99Millis,
+      ),
+      failed(`${requests} that fail`, 0),
+      failed("Attempts of the other account to create a consumer that fail", 1),
     ],
-    note: `Requests that failed, and count as ${TIMEOUT_MILLIS / 1e3} s: ${failed.isthmus} with tunnels, ${failed.nats} without.`,
+    notes: [
+      `A request fails after ${TIMEOUT_MILLIS / 1e3} s, and counts with that time.`,
+      "Any gain of the mirrors comes from compression, so incompressible data crosses no faster.",
+      ...(whyNoWan() === undefined ? [] : ["The link was a proxy, not a packet network."]),
+    ],
   };
 }
 
 /** The plot of the other tenant's response times. */
 function seriesOf(measured: Both<Measured>): Series[] {
-  const title = "Response time of one tenant while another one fills the link";
-  const names = { nats: "gateways", isthmus: "with Isthmus" };
+  const title = "Response time of one account while another one fills the link";
+  const systems = { nats: "gateways", isthmus: "isthmus" } as const;
   return (["nats", "isthmus"] as const).map((system) => ({
-    name: `${title}: ${names[system]}`,
+    name: `${title}: ${TITLES[systems[system]]}`,
+    system: systems[system],
     unit: "seconds",
     xUnit: "seconds since the link is congested",
     linear: true,

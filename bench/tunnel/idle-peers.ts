@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { totalOf } from "../../test/lab/traffic/delivery.ts";
 import { Watched } from "../../test/lab/traffic/watched.ts";
 import { memoryOf } from "../../test/lab/usage.ts";
+import { killAtExit } from "../lib/interruption.ts";
 import type { Both, SuiteOptions } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
 import { grouped } from "../lib/table.ts";
@@ -55,7 +56,7 @@ async function besieged(system: keyof Both<unknown>, isSecure: boolean, options:
   const logged = target.logFromNow();
   const { enter, listenHost } = sites!.west;
   const command = [process.execPath, CROWD, listenHost, `${target.ports.gateway}`, `${IDLE_PEERS}`];
-  stack.use(Bun.spawn([...enter, ...command]));
+  killAtExit(stack.use(Bun.spawn([...enter, ...command])));
   await Bun.sleep(WATCHED_MILLIS);
   const fared = await Promise.all(connections.map((each) => each.recovered()));
   await cluster.servers("east")[0]!.restart();

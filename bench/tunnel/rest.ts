@@ -1,12 +1,12 @@
 // What a tunnel costs beside its nats-server while no application sends: processor time and memory.
 // JetStream's heartbeats and the servers' statistics still pass.
 
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import type { Member } from "../../test/lab/member.ts";
 import { problemsAt } from "../../test/lab/monitoring/endpoints.ts";
 import { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
+import { World } from "../../test/lab/topology/world.ts";
 import { cpuMicros, memoryOf } from "../../test/lab/usage.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import { isthmus } from "../lib/systems.ts";
@@ -23,8 +23,7 @@ export const REST_CASE: Case = { name: "at rest", says: "At rest, beside single 
 
 async function measure({ isthmus: [path], env, seconds }: SuiteOptions): Promise<Outcome> {
   await using stack = new AsyncDisposableStack();
-  const state = mkdtempSync(join(tmpdir(), "isthmus-state-"));
-  stack.defer(() => rmSync(state, { recursive: true }));
+  const state = stack.use(new World()).dir;
   const layout = { tunnels: "beside", isSecure: true, jetstream: true } as const;
   const cluster = stack.use(new SuperCluster({ ...layout, tunnelCommand: isthmus(path, env).command }));
   for (const tunnel of cluster.tunnels())

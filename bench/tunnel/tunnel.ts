@@ -4,6 +4,7 @@
 
 import { describeKind } from "../../test/lab/member.ts";
 import { whyNoWan } from "../../test/lab/wan/wan.ts";
+import { ifInterrupted } from "../lib/interruption.ts";
 import { progress } from "../lib/progress.ts";
 import { endedBy, type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { NATS_LINE } from "../lib/systems.ts";
@@ -47,14 +48,20 @@ type Result = Outcome & Pick<Case, "name" | "says">;
 export async function run(options: SuiteOptions): Promise<Report> {
   const chosen = selected(options.quick ? CASES.slice(0, 1) : CASES, options.only);
   const results: Result[] = [];
+  ifInterrupted(() => reportOf(results, options));
   for (const cases of Map.groupBy(chosen, ({ name, group }) => group ?? name).values()) {
     progress(`tunnel: ${cases.map(({ name }) => name).join(", ")}`);
     results.push(...(await Promise.all(cases.map((each) => resultOf(each, options)))));
   }
+  return reportOf(results, options);
+}
+
+function reportOf(results: readonly Result[], options: SuiteOptions): Report {
+  const answer = results.find((result) => result.answer)?.answer;
   return {
     text: textOf(results, options.markdown),
     figures: results.map(({ name, rows }) => ({ name, rows })),
-    summary: results.flatMap(({ summary }) => summary ?? []),
+    ...(answer && { answer }),
     series: results.flatMap(({ series = [] }) => series),
     unsettled: results.flatMap(({ unsettled = [] }) => unsettled),
     leftOut: results.flatMap(({ leftOut = [] }) => leftOut),

@@ -1,11 +1,12 @@
 // The sidecar suite counts what is lost, duplicated or changed, and its rows say so.
 
 import { expect, test } from "bun:test";
+import { answerOf } from "../../bench/sidecar/answer.ts";
 import type { Connection } from "../../bench/sidecar/connection.ts";
 import { figuresOf } from "../../bench/sidecar/figures.ts";
 import { Ledger, subjectEndOf } from "../../bench/sidecar/ledger.ts";
-import { MIXES } from "../../bench/sidecar/mixes.ts";
-import { summaryOf, textOf } from "../../bench/sidecar/text.ts";
+import { MIXES, VARIANTS } from "../../bench/sidecar/mixes.ts";
+import { textOf } from "../../bench/sidecar/text.ts";
 
 /** Headers and payload of a new publication. */
 function published(ledger: Ledger): Buffer {
@@ -44,11 +45,11 @@ const middle = { title: "Isthmus", isNats: false, command: [], importer: [], key
 test("a row says what was lost, that the rate was not kept, and that the generator was the limit", () => {
   const nats = { ...sample, middleMicros: [10_000, 15_000] };
   const systems = [figuresOf(MIXES["events-2k"], middle, [sample], { nats: [nats] })];
-  const results = [{ variant: "TLS", hasTls: true, mix: "events", warmUp: null, systems }];
+  const results = [{ variant: VARIANTS.default.title, mix: MIXES.events.title, warmUp: null, systems }];
   expect(textOf(results, { rounds: 1, millis: 1_000 }, true)).toMatch(
     /\| 10\.0 \[.*\| 2\.50 \[.*\| LOST 3, only 50 % of the rate, generator full \|/,
   );
-  expect(summaryOf(results, undefined)[0]!.rows[0]!.note).toBe("events: Isthmus: LOST 3");
+  expect(answerOf(results, []).notes).toContain("With events, max. rate, Isthmus lost 3 messages.");
 });
 
 test("sidecars are compared with plain gateways by all servers' CPU time, and with another build", () => {
@@ -60,12 +61,14 @@ test("sidecars are compared with plain gateways by all servers' CPU time, and wi
     figuresOf(MIXES.events, middle, before, { gateways, first: before }),
     figuresOf(MIXES.events, { ...middle, title: "after" }, after, { gateways, first: before }),
   ];
-  const results = [{ variant: "TLS", hasTls: true, mix: "events", warmUp: null, systems }];
-  expect(summaryOf(results, undefined)[1]).toMatchObject({
-    baseline: expect.stringContaining("plain gateways"),
-    rows: [{ cpuMicros: { nats: 15, isthmus: 30 }, ratio: 0.5 }],
+  const results = [{ variant: VARIANTS.default.title, mix: MIXES.events.title, warmUp: null, systems }];
+  expect(answerOf(results, []).rows.find(({ unit }) => unit === "µs")).toMatchObject({
+    baseline: "gateways",
+    nats: 15,
+    isthmus: 30,
+    ratio: 0.5,
   });
   expect(textOf(results, { rounds: 1, millis: 1_000 }, true)).toContain(
-    "| events | after | 0.80 [0.80–0.80] |  |  | 1.20 [1.20–1.20] | 0.25 [0.25–0.25] |",
+    "| events, max. rate | after | 0.80 [0.80–0.80] |  |  | 1.20 [1.20–1.20] | 0.25 [0.25–0.25] |",
   );
 });

@@ -1,25 +1,28 @@
-// The outputs of a report: the first screen, plots and a page.
+// The outputs of a report: the answers as text, the plots and the page.
 
 import { expect, test } from "bun:test";
-import type { Report, SummaryRow, WholeReport } from "../../bench/lib/report.ts";
+import { type Ratio, ratioOf } from "../../bench/lib/ratios.ts";
+import type { AnsweredQuestion, Report, Series, WholeReport } from "../../bench/lib/report.ts";
+import { tablesOf } from "../../bench/report/answers.ts";
 import { chartsOf } from "../../bench/report/charts.ts";
-import { escaped, scriptJson } from "../../bench/report/escape.ts";
-import { alignedOf, pageOf } from "../../bench/report/page.ts";
-import { summaryText } from "../../bench/report/summary.ts";
+import { pageOf } from "../../bench/report/page.ts";
+import { ratioChart } from "../../bench/report/ratio-chart.ts";
+import { answersText } from "../../bench/report/text.ts";
 import { lineChart } from "../../src/cli/load/chart.ts";
 
-const ROW: SummaryRow = {
-  name: "events",
-  hasTls: true,
-  perSecond: { isthmus: 2_500_000, nats: 41_000 },
-  p99Micros: { isthmus: 1_500, nats: 12_000 },
-  cpuMicros: { isthmus: 10, nats: 25 },
-  ratio: 2.5,
-  ratios: { median: 2.5, min: 1.75, max: 3 },
-  isLimited: { isthmus: true, nats: false },
-};
+/** A row in which a lower figure is better. `range` has the lowest and highest ratio of the rounds. */
+function rowOf(nats: number | null, isthmus: number, ...range: number[]): Ratio {
+  const row = ratioOf("CPU time", "µs", "lower", nats, isthmus);
+  return range.length === 0
+    ? row
+    : { ...row, ratios: { median: row.ratio!, min: range[0]!, max: range[1]! } };
+}
 
-function wholeOf(report: Partial<Report>, busyCores = 0): WholeReport {
+function answerOf(...rows: Ratio[]): AnsweredQuestion {
+  return { question: "How fast?", setup: "One server.", rows };
+}
+
+function wholeOf(report: Partial<Report>, more: Partial<WholeReport> = {}): WholeReport {
   return {
     machine: {
       date: "2026-01-02T03:04:05Z",
@@ -30,41 +33,54 @@ function wholeOf(report: Partial<Report>, busyCores = 0): WholeReport {
       bun: "1",
     },
     systems: { nats: "nats-server 2", isthmus: "Isthmus 1" },
-    busyCores,
+    busyCores: 0,
     seconds: 5,
+    isQuick: false,
+    isInterrupted: false,
     suites: [{ suite: "made up", text: "", figures: null, failures: [], ...report }],
+    ...more,
   };
 }
 
 const EVIL = `</script><img src=x onerror="a&b">`;
 
-const line = (name: string, points: [number, number][], xUnit = "s") => ({ name, unit: "µs", xUnit, points });
+function line(name: string, points: [number, number][], xUnit = "s"): Series {
+  return { name, system: "isthmus", unit: "µs", xUnit, points };
+}
 
-const charted = (...series: ReturnType<typeof line>[]) => chartsOf(wholeOf({ series }));
+const charted = (...series: Series[]) => chartsOf(wholeOf({ series }).suites[0]!);
 
-test("text is escaped in markup and scripts", () => {
-  expect(escaped(EVIL)).toBe("&lt;/script&gt;&lt;img src=x onerror=&quot;a&amp;b&quot;&gt;");
-  expect(scriptJson([EVIL])).not.toContain("<");
-  expect(JSON.parse(scriptJson([EVIL]))).toEqual([EVIL]);
-});
-
-test("a page has only escaped names, and loads nothing from other places", () => {
+test("a page has only escaped names and no script, and loads nothing from other places", () => {
   const series = [line(`${EVIL}: ${EVIL}`, [[1, 2]])];
-  const summary = [{ title: EVIL, baseline: EVIL, rows: [{ ...ROW, name: EVIL, note: EVIL }] }];
-  const page = pageOf(wholeOf({ text: EVIL, summary, series, failures: [EVIL] }));
-  expect(page).not.toContain(EVIL);
-  expect(page.match(/<script/g)?.length).toBe(3);
-  expect(page).not.toMatch(/<(?:script|img|link)[^>]* (?:src|href)=/);
+  const answer = {
+    question: EVIL,
+    setup: EVIL,
+    rows: [{ ...rowOf(2, 1), name: EVIL, unit: EVIL }],
+    notes: [EVIL],
+  };
+  const page = pageOf(wholeOf({ text: EVIL, answer, series, failures: [EVIL] }));
+  expect(page).not.toMatch(/<\/?(?:script|img|link)/);
 });
 
-test("a page has one script, and its charts are valid JSON", () => {
-  const series = [line("Memory: east", [[1, 2]])];
-  const page = pageOf(wholeOf({ series }));
-  const scripts = [...page.matchAll(/<script([^>]*)>([\s\S]*?)<\/script>/g)];
-  expect(scripts.map(([, kind]) => kind)).toEqual(["", ' type="application/json" id="charts"', ""]);
-  const [chart] = JSON.parse(scripts[1]![2]!) as { title: string; data: number[][] }[];
-  expect(chart).toMatchObject({ title: "Memory", data: [[1], [2]] });
-  expect(() => new Function(scripts[2]![2]!)).not.toThrow();
+test("a page has the chart of ratios, then each answer with its plots, and then all figures", () => {
+  const report = wholeOf({
+    text: "all",
+    answer: answerOf(rowOf(2, 1)),
+    series: [line("Delay: a", [[1, 2]])],
+  });
+  expect(pageOf(report)).toMatch(/Isthmus is worse.*<h2>How fast\?.*<table>.*<polyline.*<pre>all</s);
+});
+
+test("a system has the same color in every plot, and its further lines are dashed", () => {
+  const of = (name: string, system: Series["system"]) => ({ ...line(name, [[1, 1]]), system });
+  const [first, second] = charted(
+    ...[of("A: 1", "isthmus"), of("A: 2", "nats"), of("A: 3", "gateways")],
+    ...[of("B: 1", "nats"), of("B: 2", "isthmus"), of("B: 3", "isthmus")],
+  );
+  const [isthmus, nats, gateways] = first!.lines.map(({ color }) => color);
+  expect(new Set([isthmus, nats, gateways]).size).toBe(3);
+  expect(second!.lines.map(({ color }) => color)).toEqual([nats, isthmus, isthmus]);
+  expect(second!.lines.map(({ dashes }) => dashes === "none")).toEqual([true, true, false]);
 });
 
 test("lines with the same title share a plot, and others do not", () => {
@@ -128,23 +144,6 @@ test("values with a large range have a logarithmic scale", () => {
   ).toBe(true);
 });
 
-test("lines of one plot with different x values share one axis", () => {
-  const [chart] = charted(
-    line("A: one", [
-      [1, 5],
-      [3, 6],
-    ]),
-    line("A: two", [[2, 7]]),
-  );
-  expect(alignedOf(chart!)).toMatchObject({
-    data: [
-      [1, 2, 3],
-      [5, null, 6],
-      [null, 7, null],
-    ],
-  });
-});
-
 /** x and y of the points of each line of an SVG. */
 function pointsOf(svg: string): number[][][] {
   return [...svg.matchAll(/points="([^"]*)"/g)].map(([, all]) =>
@@ -195,40 +194,72 @@ test("a plot of one point or of equal values has no infinite coordinates", () =>
   }
 });
 
-test("the screen and the page have the same figures, and mark a rate that the load has limited", () => {
-  const report = wholeOf({ summary: [{ title: "Path", baseline: null, rows: [ROW] }] });
-  const cells = ["events", "yes", "*2.50M", "41.0k", "1.50", "12.0", "10.0", "25.0", "2.50", "1.75–3.00"];
-  expect(summaryText(report).replaceAll(/ +/g, " ")).toContain(`Path\n ${cells.join(" ")}\n`);
-  expect(pageOf(report)).toContain(cells.map((cell) => `<td>${cell}</td>`).join(""));
+const OUT_OF = { outOf: { nats: 98, isthmus: 1_098 } };
+
+test.each<[string, string, string, Ratio]>([
+  ["2.1× better (1.8–2.4)", "21.3 µs", "10.0 µs", rowOf(21.3, 10, 1.81, 2.44)],
+  ["1.4× worse (1.2–1.7)", "10.0 µs", "14.0 µs", rowOf(10, 14, 1 / 1.7, 1 / 1.2)],
+  ["no clear difference (1.3× worse to 1.5× better)", "12.0 µs", "10.0 µs", rowOf(12, 10, 1 / 1.3, 1.5)],
+  ["2.0× worse (1.0–4.0)", "10.0 µs", "20.0 µs", rowOf(10, 20, 1 / 4, 1.02)],
+  ["about the same", "102 µs", "100 µs", rowOf(102, 100)],
+  ["1,200× better", "12,300 µs", "10.0 µs", rowOf(12_345, 10)],
+  ["3.0× worse", "300/s", "100/s", ratioOf("Rate", "/s", "higher", 300, 100)],
+  ["better", "50 of 98", "0 of 1,098", { ...rowOf(50, 0), ...OUT_OF }],
+  ["worse", "0 of 98", "3 of 1,098", { ...rowOf(0, 3), ...OUT_OF }],
+  ["the same", "0 of 98", "0 of 1,098", { ...rowOf(0, 0), ...OUT_OF }],
+  ["not compared", "–", "10.0 µs", rowOf(null, 10)],
+])("a row says %p for %p against %p", (verdict, baseline, isthmus, row) => {
+  expect(tablesOf(answerOf(row))[0]![1]).toEqual([row.name, baseline, isthmus, verdict]);
+  expect(ratioChart([answerOf(row)])).not.toMatch(/NaN|Infinity/);
 });
 
-test("a very low ratio does not run into its range", () => {
-  const rows = [{ ...ROW, ratio: 0.08, ratios: { ...ROW.ratios!, min: 0.071, max: 0.092 } }];
-  const report = wholeOf({ summary: [{ title: "Path", baseline: null, rows }] });
-  expect(summaryText(report)).toContain(" 0.080 0.07–0.09\n");
+test("each baseline has a table whose head names it, also in Markdown", () => {
+  const report = wholeOf({ answer: answerOf(rowOf(2, 1), { ...rowOf(1, 3), baseline: "gateways" }) });
+  const lines = answersText(report, true).split("\n");
+  expect(lines.filter((one) => /^(#|\| \w)/.test(one))).toEqual([
+    "### How fast?",
+    "| Measurement | nats-server | Isthmus | Verdict on Isthmus |",
+    "| CPU time | 2.00 µs | 1.00 µs | 2.0× better |",
+    "| Measurement | plain gateways | Isthmus | Verdict on Isthmus |",
+    "| CPU time | 1.00 µs | 3.00 µs | 3.0× worse |",
+  ]);
 });
 
-test("a row without TLS says so", () => {
-  const report = wholeOf({ summary: [{ title: "Path", baseline: null, rows: [{ ...ROW, hasTls: false }] }] });
-  expect(summaryText(report)).toMatch(/ TLS .*\nPath\n +events +no /);
+test("long names and verdicts are wrapped to 110 columns, and lose no word", () => {
+  const long = "word ".repeat(50);
+  const answer = { ...answerOf({ ...rowOf(1e7, 1e7, 0.01, 100), name: long }), setup: long, notes: [long] };
+  const text = answersText(wholeOf({ answer }), false);
+  expect(text.split("\n").filter(({ length }) => length > 110)).toEqual([]);
+  expect(text.match(/word/g)).toHaveLength(150);
+  expect(text).toContain("(100× worse to 100× better)");
 });
 
-test("the screen and the page name the baseline, an unfinished warm-up and what was left out", () => {
-  const report = wholeOf({
-    summary: [{ title: "Path", baseline: "plain gateways", rows: [ROW] }],
-    unsettled: ["events: 12 % after 10 s"],
-    leftOut: [{ what: "outages", why: "they need root" }],
-  });
-  for (const output of [summaryText, pageOf]) {
-    expect(output(report)).toContain("Baseline: plain gateways.");
-    expect(output(report)).toMatch(/JIT compiler was not quiet.*\n.*events: 12 % after 10 s/);
-    expect(output(report)).toMatch(/LEFT OUT, because they need root.*\n.*outages/);
+test("the bar of a better figure points right, and that of an equally worse one is as long and points left", () => {
+  const svg = ratioChart([answerOf(rowOf(2, 1), rowOf(1, 2), rowOf(4, 1))]);
+  const bars = [...svg.matchAll(/d="M(\d+) \S+H(\d+)l/g)].map(([, from, to]) => Number(to) - Number(from));
+  expect(bars[0]).toBeGreaterThan(0);
+  expect(bars[1]).toBe(-bars[0]!);
+  expect(bars[2]! / bars[0]!).toBeCloseTo(2, 1);
+});
+
+const OUTPUTS = [(report: WholeReport) => answersText(report, false), pageOf];
+
+test("the text and the page name what was left out, busy cores and an interruption", () => {
+  const leftOut = [{ what: "outages", why: "they need root" }];
+  for (const output of OUTPUTS) {
+    expect(output(wholeOf({}, { busyCores: 0.1 }))).not.toMatch(/WARNING|INTERRUPTED/);
+    expect(output(wholeOf({}, { busyCores: 0.8 }))).toContain("WARNING: other programs used 0.8 of 2 cores");
+    expect(output(wholeOf({}, { isInterrupted: true }))).toContain("INTERRUPTED");
+    expect(output(wholeOf({ leftOut }))).toMatch(/LEFT OUT, because they need root.*\n.*outages/);
   }
 });
 
-test("both warn if other programs were busy", () => {
-  for (const output of [summaryText, pageOf]) {
-    expect(output(wholeOf({}, 0.1))).not.toContain("WARNING");
-    expect(output(wholeOf({}, 0.8))).toContain("WARNING: other programs used 0.8 of 2 cores");
+test("a full run lists each unfinished warm-up, and a quick run has one sentence about all of them", () => {
+  const unsettled = ["events: 12 % after 10 s", "requests: 9 % after 10 s"];
+  for (const output of OUTPUTS) {
+    expect(output(wholeOf({ unsettled }))).toMatch(/JIT compiler was not quiet.*\n.*events: 12 % after 10 s/);
+    const quick = output(wholeOf({ unsettled }, { isQuick: true }));
+    expect(quick.match(/JIT compiler was still at work/g)).toHaveLength(1);
+    expect(quick).not.toMatch(/WARNING|12 %/);
   }
 });

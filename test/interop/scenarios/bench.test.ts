@@ -1,19 +1,28 @@
 // The benchmarks run with real servers, and notice lost and changed messages. No speed is judged here.
 
-import { expect } from "bun:test";
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { expect, test } from "bun:test";
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { measure } from "../../../bench/forward/measure.ts";
 import { failuresOf, type WholeReport } from "../../../bench/lib/report.ts";
 import { natsServer } from "../../../bench/lib/systems.ts";
-import { summaryText } from "../../../bench/report/summary.ts";
+import { answersOf } from "../../../bench/report/answers.ts";
+import { answersText, fullText } from "../../../bench/report/text.ts";
 import type { ScaleResult } from "../../../bench/scale/scale.ts";
 import { whyNoCertificates } from "../../lab/certificates.ts";
 import { ISTHMUS_COMMAND } from "../../lab/member.ts";
 import { testUnless } from "../../lab/skip.ts";
 import { REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 import { World } from "../../lab/topology/world.ts";
-import { rejectionOf } from "../../lab/wait.ts";
+import { rejectionOf, until } from "../../lab/wait.ts";
 
 const missing = whyMissing("2.15") ?? whyNoCertificates();
 
@@ -31,33 +40,33 @@ async function benchIn(cwd: string, env: typeof process.env, args: readonly stri
   return { report: (await child.stdout.json()) as WholeReport, code: await child.exited };
 }
 
-function expectOneScreen({ report, code }: Awaited<ReturnType<typeof bench>>, rowCount: number): void {
+function expectAnswer({ report, code }: Awaited<ReturnType<typeof bench>>, rowCount: number): void {
   expect([failuresOf(report), code]).toEqual([[], 0]);
-  const rows = report.suites.flatMap(({ summary }) => summary!.flatMap((section) => section.rows));
-  expect(rows.map(({ ratio }) => ratio! > 0)).toEqual(Array(rowCount).fill(true));
-  expect(
-    summaryText(report)
-      .split("\n")
-      .filter(({ length }) => length > 110),
-  ).toEqual([]);
+  const rows = answersOf(report).flatMap((answer) => answer.rows);
+  expect(rows.map(({ nats, isthmus }) => [nats, isthmus].every(Number.isFinite))).toEqual(
+    Array(rowCount).fill(true),
+  );
+  const lines = answersText(report, false).split("\n");
+  expect(lines.filter(({ length }) => length > 110)).toEqual([]);
 }
 
 testUnless(
   missing,
-  "the mode transition and one hop have a ratio",
+  "the quick cases of mode transitions fill every row of their answer, and one hop has a ratio",
   async () => {
-    expectOneScreen(await bench("transition", "--only", "receive 1,000"), 1);
-    expectOneScreen(await bench("transition", "--only", "move"), 1);
-    expectOneScreen(await bench("forward", "--only", "TLS"), 1);
+    expectAnswer(await bench("transition"), 6);
+    const { report, code } = await bench("forward", "--only", "TLS");
+    expect([failuresOf(report), code]).toEqual([[], 0]);
+    expect(fullText(report)).toMatch(/gateway→client 1 KiB.* [\d.]+ \[[\d.]+–[\d.]+\]\n/);
   },
-  120_000,
+  180_000,
 );
 
 testUnless(
   missing,
   "events and requests cross the sidecar path and both of its baselines",
   async () => {
-    expectOneScreen(await bench("sidecar", "--mix", "events-2k,old-requests", ...SHORT), 4);
+    expectAnswer(await bench("sidecar", ...SHORT), 9);
   },
   120_000,
 );
@@ -66,7 +75,7 @@ testUnless(
   missing,
   "mirrors and another tenant's requests cross a congested link with tunnels and without",
   async () => {
-    expectOneScreen(await bench("tunnel"), 2);
+    expectAnswer(await bench("tunnel"), 5);
   },
   180_000,
 );
@@ -105,9 +114,9 @@ testUnless(
     const env = without(dir, "go", "unshare", "nats-server");
     const { report, code } = await benchIn(dir, env, ["sidecar", "forward", "--only", "TLS"]);
     expect([failuresOf(report), code]).toEqual([[], 0]);
-    const screen = summaryText(report);
+    const screen = fullText(report);
     expect(screen).toMatch(/^Isthmus .* alone/);
-    expect(screen).toMatch(/gateway→client 1 KiB.* yes +\*?[\d.]+[kM]? +– /);
+    expect(screen).toMatch(/gateway→client 1 KiB.* [\d,]+\*? +– /);
     expect(screen).toMatch(/LEFT OUT, because there is no nats-server.*suite sidecar.*baseline for one hop/s);
   },
   120_000,
@@ -120,7 +129,7 @@ testUnless(
     await using world = new World();
     const { report, code } = await benchIn(REPO_ROOT, without(world.dir, "unshare"), ["throughput"]);
     expect([failuresOf(report), code]).toEqual([[], 1]);
-    expect(summaryText(report)).toMatch(/LEFT OUT, because .*\n- the suite throughput/);
+    expect(fullText(report)).toMatch(/LEFT OUT, because .*\n- the suite throughput/);
   },
   30_000,
 );
@@ -130,6 +139,79 @@ testUnless(missing, "a suite without a matching case fails, and names its cases"
   expect(failuresOf(report)).toEqual([expect.stringMatching(/no case has "nothing".*\n {2}client→gateway/)]);
   expect(code).toBe(1);
 });
+
+test.each([
+  [["transition", "nothing"], /there is no suite "nothing"; there are transition, /],
+  [["--nothing"], /Unknown option '--nothing'/],
+  [["--warm-up", "soon"], /--warm-up: expected a number above 0/],
+])("%j is refused before anything starts", (args, error) => {
+  const { stderr, exitCode } = Bun.spawnSync([process.execPath, "bench/main.ts", ...args], {
+    cwd: REPO_ROOT,
+  });
+  expect([`${stderr}`.trimEnd().split("\n"), exitCode]).toEqual([[expect.stringMatching(error)], 1]);
+});
+
+/** The processes whose temporary folder is `dir`. */
+function processesIn(dir: string): string[] {
+  return readdirSync("/proc").filter((pid) => {
+    try {
+      return readFileSync(`/proc/${pid}/environ`, "latin1").includes(`TMPDIR=${dir}\0`);
+    } catch {
+      return false;
+    }
+  });
+}
+
+for (const [signal, receiver, code] of [
+  ["SIGINT", "process", 130],
+  ["SIGINT", "process group", 130],
+  ["SIGTERM", "process", 143],
+] as const) {
+  testUnless(
+    missing,
+    `after ${signal} to its ${receiver}, a run reports the finished cases and leaves nothing behind`,
+    async () => {
+      await using world = new World();
+      const cases = ["sidecar", "--system", "isthmus", "--mix", "events-2k,idle", "--variant", "default"];
+      const options = ["--rounds", "1", "--seconds", "0.5", "--warm-up", "0.1", ...EXECUTABLE];
+      const progress = Bun.file(join(world.dir, "progress"));
+      const dir = mkdtempSync(join(world.dir, "t"));
+      await using child = Bun.spawn([process.execPath, "run", "bench", ...cases, ...options], {
+        cwd: REPO_ROOT,
+        env: { ...process.env, TMPDIR: dir },
+        stderr: progress,
+        detached: true,
+      });
+      const isAtSecondCase = () => readFileSync(progress.name!, "utf8").includes(": idle");
+      await until("the second case starts", isAtSecondCase, 60_000);
+      expect([processesIn(dir).length > 4, readdirSync(dir).length > 0]).toEqual([true, true]);
+      process.kill(receiver === "process" ? child.pid : -child.pid, signal);
+      expect(await child.stdout.text()).toMatch(/INTERRUPTED.*events, 2,000\/s +Isthmus/s);
+      expect(await child.exited).toBe(code);
+      expect(readFileSync(join(REPO_ROOT, "bench/out/sidecar.html"), "utf8")).toContain("INTERRUPTED");
+      await until("all processes have ended", () => processesIn(dir).length === 0);
+      expect(readdirSync(dir)).toEqual([]);
+    },
+    90_000,
+  );
+}
+
+test("with --from, a signal reaches the load test, and no process is left", async () => {
+  await using world = new World();
+  const dialed: object[] = [];
+  const socket = { open: (one: object) => void dialed.push(one), data: () => {} };
+  using silent = Bun.listen({ hostname: "127.0.0.1", port: 0, socket });
+  const url = `nats://127.0.0.1:${silent.port}`;
+  await using child = Bun.spawn([process.execPath, "bench/main.ts", "--from", url, "--to", url], {
+    cwd: REPO_ROOT,
+    env: { ...process.env, TMPDIR: world.dir },
+    stderr: "ignore",
+  });
+  await until("the load test connects", () => dialed.length > 0);
+  child.kill("SIGTERM");
+  expect(await child.exited).not.toBe(0);
+  expect(processesIn(world.dir)).toEqual([]);
+}, 30_000);
 
 /** Measures a nats-server that maps the first of two subjects. */
 function measureWith(mapping: { destination: string; weight: string }): Promise<unknown> {

@@ -202,11 +202,16 @@ async function run(command: string[], cwd: string, env: Record<string, string> =
 async function inScratch(work: (scratch: string) => Promise<void>): Promise<void> {
   mkdirSync(CACHE_DIR, { recursive: true });
   const scratch = mkdtempSync(join(CACHE_DIR, "fetch-"));
+  const remove = () => rmSync(scratch, { recursive: true, force: true });
+  process.once("exit", remove);
   try {
     await work(scratch);
   } finally {
-    rmSync(scratch, { recursive: true, force: true });
+    process.off("exit", remove);
+    remove();
   }
 }
 
+// Without a listener, Ctrl-C would end the process without the event "exit".
+process.once("SIGINT", () => process.exit(130));
 await main(process.argv.slice(2));
