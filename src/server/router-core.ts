@@ -15,6 +15,7 @@ import { NameTable } from "../lib/intern.ts";
 import { QUEUE_COUNT_MAX } from "../lib/limits.ts";
 import { regionOf } from "../lib/region-name.ts";
 import { S2Buffers } from "../protocol/s2/s2-buffers.ts";
+import { S2Compressor } from "../protocol/s2/s2-compressor.ts";
 import { ConfiguredUsers } from "../router/auth/configured-users.ts";
 import { Logins } from "../router/auth/logins.ts";
 import type { ClientSession } from "../router/client/session.ts";
@@ -81,6 +82,7 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
   readonly isQuiet = false;
   readonly replyKeys = new ReplyKeys(() => this.failover.key);
   readonly s2Buffers = new S2Buffers();
+  readonly s2Compressor = new S2Compressor();
   users: ConfiguredUsers;
   /** It is null if accounts and users come from the configuration. */
   readonly operator: Operator | null;

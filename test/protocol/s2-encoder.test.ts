@@ -3,6 +3,8 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { S2_BLOCK_BYTES } from "../../src/lib/limits.ts";
+import { maskedCrc32c } from "../../src/protocol/s2/crc32c.ts";
+import { S2Compressor } from "../../src/protocol/s2/s2-compressor.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
 import type { S2Level } from "../../src/protocol/s2/s2-encoder.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
@@ -137,4 +139,49 @@ test("the level may change between two flushes", () => {
   });
   expect(Buffer.compare(decoded(...streams), joined(LEVELS.map(() => plain)))).toBe(0);
   expect(streams[3]!.length).toBeLessThan(streams[0]!.length / 2);
+});
+
+test("encoders that share a compressor write what each would write alone", () => {
+  const writes = fc.array(fc.tuple(fc.nat(LEVELS.length - 1), fc.nat(5), fc.nat(2)), { maxLength: 40 });
+  fc.assert(
+    fc.property(fc.array(repetitive, { minLength: 6, maxLength: 6 }), writes, (blocks, order) => {
+      const compressor = new S2Compressor();
+      const pairs = LEVELS.map((level) => [new S2Encoder(level, compressor), new S2Encoder(level)] as const);
+      for (const [connection, block, cutBytes] of order) {
+        const plain = blocks[block]!.subarray(0, -cutBytes || undefined);
+        const [sharing, alone] = pairs[connection]!.map((encoder) => encoded(encoder, plain));
+        expect(sharing).toEqual(alone!);
+        if (plain.length > 0)
+          expect(decoded(encoded(new S2Encoder("s2_fast", compressor), plain))).toEqual(plain);
+      }
+    }),
+    { numRuns: 30 },
+  );
+});
+
+test("output of several blocks is compressed once for all connections", () => {
+  const compressor = new S2Compressor();
+  const output = () =>
+    ["a", "b", "c"].map((letter) => compressor.blockOf(Buffer.alloc(500, letter)).compressed);
+  const [first, second] = [output(), output()];
+  expect(first).not.toContain(null);
+  for (const at of first.keys()) expect(second[at]).toBe(first[at]!);
+});
+
+test("a block with the same length and checksum as the previous one is not mistaken for it", () => {
+  const [one, other] = [Buffer.alloc(500, "a"), Buffer.alloc(500, "a")];
+  // Adding the CRC-32C polynomial to any bytes leaves their checksum unchanged.
+  for (const [at, byte] of [0xf1, 0x76, 0xec, 0x05, 0x01].entries()) other[400 + at]! ^= byte;
+  expect(maskedCrc32c(other, 0, 500)).toBe(maskedCrc32c(one, 0, 500));
+  const compressor = new S2Compressor();
+  for (const plain of [one, other])
+    expect(Buffer.compare(decoded(encoded(new S2Encoder("s2_fast", compressor), plain)), plain)).toBe(0);
+});
+
+test("a block is not reused after its buffer has been overwritten", () => {
+  const encoder = new S2Encoder("s2_fast");
+  const [source, target] = [Buffer.alloc(500, "a"), new Uint8Array(2_000)];
+  const middle = encoder.encode(source, 0, 500, target, 0);
+  const end = encoder.encode(source.fill("b"), 0, 500, target, middle);
+  expect(Buffer.from(decoded(target.subarray(0, end))).toString()).toBe("a".repeat(500) + "b".repeat(500));
 });

@@ -15,6 +15,7 @@ import type { Random } from "../../lib/random.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import type { S2Buffers } from "../../protocol/s2/s2-buffers.ts";
+import type { S2Compressor } from "../../protocol/s2/s2-compressor.ts";
 import type { Backpressure } from "../../wan/queueing/backpressure.ts";
 import type { InterestKind, Kind } from "./kind.ts";
 import type { ReadGate } from "./read-gate.ts";
@@ -49,6 +50,7 @@ export interface SessionBase {
 /** The additional parts that a router provides. */
 export interface SessionCore extends SessionBase {
   readonly s2Buffers: S2Buffers;
+  readonly s2Compressor: S2Compressor;
   /** Names of queue groups. */
   readonly queues: NameTable;
   readonly store: InterestStore;

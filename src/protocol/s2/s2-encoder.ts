@@ -4,6 +4,7 @@
 import { copyBytes } from "../../lib/bytes.ts";
 import { S2_BLOCK_BYTES } from "../../lib/limits.ts";
 import { maskedCrc32c } from "./crc32c.ts";
+import { S2Compressor } from "./s2-compressor.ts";
 import {
   CHECKSUM_BYTES,
   CHUNK_COMPRESSED,
@@ -14,13 +15,9 @@ import {
   S2_IDENTIFIER,
   writeHead,
 } from "./s2-frame.ts";
-import { snappy } from "./snappy.ts";
 
 /** Isthmus compresses in the same way at every level except s2_uncompressed. */
 export type S2Level = "s2_uncompressed" | "s2_fast" | "s2_better" | "s2_best";
-
-/** Shorter blocks are not compressed: compressing them rarely saves anything. */
-const COMPRESSED_BYTES_MIN = 32;
 
 export class S2Encoder {
   /** Plain bytes received. */
@@ -28,12 +25,14 @@ export class S2Encoder {
   /** Encoded bytes written. */
   outBytes = 0;
   #identified = false;
-  readonly #compress = snappy();
   /** Maximum number of bytes to pass to one encode() call, so that it takes a few milliseconds at most. */
   readonly chunkBytes = S2_BLOCK_BYTES;
 
   /** `level` may be changed between two calls. */
-  constructor(public level: S2Level) {}
+  constructor(
+    public level: S2Level,
+    private readonly compressor = new S2Compressor(),
+  ) {}
 
   /** Returns the maximum encoded size of `length` bytes. */
   maxBytes(length: number): number {
@@ -62,21 +61,13 @@ export class S2Encoder {
 
   /** Writes `plain` as one chunk, compressed only if that makes it shorter. Returns the end of the chunk. */
   #writeChunk(plain: Uint8Array, target: Uint8Array, at: number): number {
-    const block = this.level === "s2_uncompressed" ? plain : this.#compressed(plain);
-    const type = block === plain ? CHUNK_UNCOMPRESSED : CHUNK_COMPRESSED;
-    let d = writeHead(target, at, type, CHECKSUM_BYTES + block.length);
-    const checksum = maskedCrc32c(plain, 0, plain.length);
+    const block = this.level === "s2_uncompressed" ? null : this.compressor.blockOf(plain);
+    const checksum = block?.checksum ?? maskedCrc32c(plain, 0, plain.length);
+    const data = block?.compressed ?? plain;
+    const type = data === plain ? CHUNK_UNCOMPRESSED : CHUNK_COMPRESSED;
+    let d = writeHead(target, at, type, CHECKSUM_BYTES + data.length);
     for (let i = 0; i < CHECKSUM_BYTES; i++) target[d++] = checksum >>> (8 * i);
-    target.set(block, d);
-    return d + block.length;
-  }
-
-  /** Returns the compressed block. It returns `plain` itself if there is no compressor, or if compression
-   *  saves too little to be worth the receiver's time. The threshold is that of the reference S2 encoder. */
-  #compressed(plain: Uint8Array): Uint8Array {
-    const compress = this.#compress;
-    if (plain.length < COMPRESSED_BYTES_MIN || compress instanceof Error) return plain;
-    const block = compress(plain);
-    return block.length <= plain.length - (plain.length >>> 5) ? block : plain;
+    target.set(data, d);
+    return d + data.length;
   }
 }

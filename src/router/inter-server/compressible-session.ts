@@ -61,7 +61,7 @@ export abstract class CompressibleSession extends ProtocolSession {
     this.#levels = mode === "s2_auto" ? options : null;
     const level = mode === "s2_auto" ? levelFor(options, now - this.startedAt) : mode;
     this.decoder = new S2Decoder(S2_UNKNOWN_BLOCK_BYTES_MAX, this.core.s2Buffers);
-    this.encoder = new S2Encoder(level);
+    this.encoder = new S2Encoder(level, this.core.s2Compressor);
     this.egress.encodeWith(this.encoder);
     this.compression = level;
   }
