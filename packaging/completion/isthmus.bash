@@ -9,7 +9,7 @@ _isthmus() {
   local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} words
   COMPREPLY=()
   case $previous in
-    -c|--config|-P|--pid|--admin|--ports_file_dir|-l|--log|--nats-server|--html|--creds|--nkey|--tlscert|--tlskey|--tlsca|--nats-conf|--write|--certificates|-o|--output|--from|--to-creds|--to-nkey|--to-tlscert|--to-tlskey|--to-tlsca) _isthmus_files; return ;;
+    -c|--config|-P|--pid|--admin|--ports_file_dir|-l|--log|--nats-server|--html|--creds|--nkey|--tlscert|--tlskey|--tlsca|--nats-conf|--write|--certificates|-o|--output|--from|--to-creds|--to-nkey|--from-tlscert|--to-tlscert|--from-tlskey|--to-tlskey|--from-tlsca|--to-tlsca) _isthmus_files; return ;;
     -a|--net|--addr|-p|--port|-n|--name|--server_name|-m|--http_port|-ms|--https_port|--box|--pair|-sl|--signal|--log_size_limit) return ;;
   esac
   case ${COMP_WORDS[1]} in
@@ -25,7 +25,7 @@ _isthmus() {
     healthcheck) words="--ready --any-rules --live --timeout --json --admin --box --pair --url -h --help" ;;
     traffic) words="--period --region --direction --account --verdict --sort --limit --all --server --price --watch --json --admin --box --pair --url -h --help" ;;
     tap) words="--account --subject --limit --rate --seconds --payload --json --admin --box --pair -h --help" ;;
-    bench) words="--from --to --size --rate --subjects --requests --duration --subject --inbox-prefix --timeout --json --user --to-user --password --to-password --token --to-token --creds --to-creds --nkey --to-nkey --jwt --to-jwt --seed --to-seed --tlscert --to-tlscert --tlskey --to-tlskey --tlsca --to-tlsca --tlsfirst -h --help" ;;
+    bench) words="--from --to --sweep --p99 --rate --max-rate --duration --max-duration --size --subjects --requests --subject --inbox-prefix --timeout --processes --monitor --json --html --user --to-user --password --to-password --token --to-token --creds --to-creds --nkey --to-nkey --jwt --to-jwt --seed --to-seed --tlscert --from-tlscert --to-tlscert --tlskey --from-tlskey --to-tlskey --tlsca --from-tlsca --to-tlsca --tlsfirst --from-tlsfirst --to-tlsfirst -h --help" ;;
     diag) words="-o --output --json --admin --box --pair --url -h --help" ;;
     reload) words="--json --admin --box --pair -h --help" ;;
     drain) words="--json --admin --box --pair -h --help" ;;

@@ -1,150 +1,173 @@
-// `isthmus bench`: loads a running deployment through two NATS endpoints, and reports what arrived.
+// `isthmus bench`: loads a running deployment through two NATS endpoints, and reports what it can carry.
 
-import { flagOf, LOGIN, loginOf, overridden, TLS_FIRST } from "./client-login.ts";
+import { writeFileSync } from "node:fs";
+import { flagOf, LOGIN, loginOf, overridden, splitUrls, TLS_FIRST } from "./client-login.ts";
 import { CommandError, type Flag, type Invocation } from "./command.ts";
-import type { Result, Workload } from "./load/load-test.ts";
-import type { Counts } from "./load/tally.ts";
-import { type Out, table } from "./output.ts";
+import { CHILD_VARIABLE } from "./load/generator.ts";
+import type { LoadEnd } from "./load/generator-process.ts";
+import type { LoadPlan } from "./load/measure.ts";
+import type { Workload } from "./load/report.ts";
+import { checkWritable, type Out } from "./output.ts";
 
 const EXIT_NOT_MEASURED = 2;
+const EXIT_INTERRUPTED = 130;
 
-const DURATION = { takes: "duration", pattern: /^(?=.*[1-9])\d{1,4}(?:\.\d+)?[sm]?$/ };
+/** The generator's timer adds up to a millisecond or two to the latency. */
+const BUDGET_MILLIS_MIN = 5;
+
+const COUNT = { takes: "count", pattern: /^[1-9]\d{0,7}$/ };
+const DURATION = { takes: "duration", pattern: /^(?=.*[1-9])\d{1,4}(?:\.\d+)?(?:ms|s|m)?$/ };
 const PREFIX = { takes: "prefix", pattern: /^[^\s.*>]+(?:\.[^\s.*>]+)*$/ };
 
 export const BENCH_FLAGS: readonly Flag[] = [
-  { names: ["--from"], takes: "url", help: "NATS server to publish to" },
-  { names: ["--to"], takes: "url", help: "NATS server to subscribe and reply on" },
-  { names: ["--size"], takes: "bytes", pattern: /^\d{1,8}$/, help: "Payload size (default: 512)" },
+  {
+    names: ["--from"],
+    takes: "url",
+    help: "NATS server to publish to, or a comma-separated list for failover",
+  },
+  { names: ["--to"], takes: "url", help: "NATS server to subscribe and reply on, or such a list" },
+  { names: ["--sweep"], help: "Raise the rate in steps, and report the highest rate that holds" },
+  {
+    names: ["--p99"],
+    takes: "duration",
+    // A number without a unit would be mistaken for milliseconds.
+    pattern: /^\d{1,5}(?:\.\d+)?m?s$/,
+    help: "Budget for the 99th percentile of the one-way latency (default in a sweep: 100ms)",
+  },
   {
     names: ["--rate"],
     takes: "count|max",
     pattern: /^(?:[1-9]\d{0,7}|max)$/,
-    help: "Messages per second, or max for no limit (default: 1000)",
+    help: "Messages per second, or max for no limit; a sweep begins here (default: 1000)",
   },
+  { names: ["--max-rate"], ...COUNT, help: "Highest rate of a sweep (default: 1000000)" },
   {
-    names: ["--subjects"],
-    takes: "count",
-    pattern: /^[1-9]\d{0,7}$/,
-    help: "Number of subjects (default: 100)",
+    names: ["--duration"],
+    ...DURATION,
+    help: "Length of the test (default: 30s), or of a step (default: 5s)",
   },
+  { names: ["--max-duration"], ...DURATION, help: "Time limit of a sweep (default: 5m)" },
+  { names: ["--size"], takes: "bytes", pattern: /^\d{1,8}$/, help: "Payload size (default: 512)" },
+  { names: ["--subjects"], ...COUNT, help: "Number of subjects for each process (default: 100)" },
   {
     names: ["--requests"],
     takes: "percent",
     pattern: /^(?:100|\d{1,2}(?:\.\d+)?)%?$/,
     help: "Percentage of messages that are requests (default: 10)",
   },
-  { names: ["--duration"], ...DURATION, help: "Length of the test, such as 10s or 5m (default: 30s)" },
   { names: ["--subject"], ...PREFIX, help: "Subject prefix (default: isthmus.bench)" },
   { names: ["--inbox-prefix"], ...PREFIX, help: "Reply subject prefix (default: _INBOX)" },
   { names: ["--timeout"], ...DURATION, help: "Time to wait for a connection or a message (default: 5s)" },
+  {
+    names: ["--processes"],
+    takes: "count",
+    pattern: /^[1-9]\d?$/,
+    help: "Processes that generate the load (default: 1, and a sweep adds more as needed)",
+  },
+  {
+    names: ["--monitor"],
+    takes: "url",
+    isRepeatable: true,
+    help: "Report the CPU and memory of the server with this monitoring URL (repeatable)",
+  },
   { names: ["--json"], help: "Print JSON" },
-  ...LOGIN.flatMap((each) => [
-    flagOf(each),
-    { names: [`--to-${each.key}`], takes: each.takes, help: "  The same for the --to server, if it differs" },
-  ]),
-  TLS_FIRST,
+  { names: ["--html"], takes: "file", help: "Also write the report, with charts, to this file" },
+  ...[...LOGIN.map(flagOf), TLS_FIRST].flatMap((flag) => {
+    const name = flag.names[0]!.slice("--".length);
+    const ends = name.startsWith("tls") ? ["from", "to"] : ["to"];
+    const only = (end: string): Flag => ({
+      ...flag,
+      names: [`--${end}-${name}`],
+      help: `  The same for --${end} only`,
+    });
+    return [flag, ...ends.map(only)];
+  }),
 ];
 
-/** Exits with 0 if every message arrived once and in order and the rate was reached, with 1 if not, and with
- *  2 if nothing could be measured. */
-export async function bench({ flags, environment }: Invocation, out: Out): Promise<number> {
-  const { from, to } = flags;
-  if (from === undefined || to === undefined) {
-    throw new CommandError(
-      "--from <url> and --to <url> are required; use one NATS server in each region",
-      EXIT_NOT_MEASURED,
-    );
+/** Exits with 0 if the report has no problems, with 1 if it has, with 2 if nothing could be measured, and
+ *  with 130 after a signal. */
+export async function bench(invocation: Invocation, out: Out): Promise<number> {
+  // The modules are imported here, so that a server never loads the client library.
+  if (invocation.environment[CHILD_VARIABLE] !== undefined) {
+    await (await import("./load/generator-process.ts")).serveParent();
+    return 0;
   }
-  const load = loadOf(flags);
-  // Imported here, so that a server never loads the client library.
-  const { openEndpoint } = await import("./load/endpoint.ts");
-  const { LoadTest } = await import("./load/load-test.ts");
-  const login = loginOf(flags, environment);
-  const use = {
-    name: "isthmus bench",
-    ifDenied: "allow it, or choose other subjects with --subject and --inbox-prefix",
-    // After a reconnect, the gap would count as lost messages, or another server would be measured.
-    reconnect: false,
-  };
-  const endpoints = [];
+  const { measure } = await import("./load/measure.ts");
+  const { ProgressLines } = await import("./load/progress.ts");
+  const { reportHtml, reportText } = await import("./load/render.ts");
+  const { json, html } = invocation.flags;
+  const progress = new ProgressLines(out, process.stderr.isTTY === true);
+  const interrupt = new AbortController();
   try {
-    endpoints.push(await openEndpoint(from, login, load.timeoutMillis, use));
-    endpoints.push(
-      await openEndpoint(to, overridden(login, loginOf(flags, {}, "to-")), load.timeoutMillis, use),
-    );
-    const test = new LoadTest(endpoints[0]!, endpoints[1]!, load);
-    if (flags["json"] !== "true")
-      out.line(`${endpoints.map(({ name }) => name).join(" → ")}\n${loadText(load)}`);
-    const result = await test.run();
-    const problems = problemsOf(result);
-    out.line(
-      flags["json"] === "true" ? JSON.stringify({ ...result, problems }, null, 2) : report(result, problems),
-    );
-    return problems.length === 0 ? 0 : 1;
+    const plan = planOf(invocation);
+    if (html !== undefined) checkWritable(html);
+    for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => interrupt.abort());
+    const report = await measure(plan, progress, interrupt.signal).finally(() => progress.clear());
+    out.line(json === "true" ? JSON.stringify(report, null, 2) : reportText(report));
+    if (html !== undefined) writeFileSync(html, reportHtml(report));
+    if (interrupt.signal.aborted) return EXIT_INTERRUPTED;
+    return report.problems.length === 0 ? 0 : 1;
   } catch (error) {
     throw new CommandError((error as Error).message, EXIT_NOT_MEASURED);
-  } finally {
-    for (const { connection } of endpoints) void connection.close();
   }
 }
 
+function planOf({ flags, environment }: Invocation): LoadPlan {
+  const endOf = (flag: LoadEnd["flag"]): LoadEnd => {
+    const list = flags[flag];
+    if (list === undefined)
+      throw new Error("--from <url> and --to <url> are required; use one NATS server in each region");
+    const login = overridden(loginOf(flags, environment), loginOf(flags, {}, `${flag}-`));
+    return { flag, urls: splitUrls(list), login };
+  };
+  const load = loadOf(flags);
+  return {
+    ends: [endOf("from"), endOf("to")],
+    load,
+    sweep: sweepOf(flags, load),
+    processCount: flags["processes"] === undefined ? null : Number(flags["processes"]),
+    monitorUrls: flags["monitor"]?.split(" ").flatMap(splitUrls) ?? [],
+  };
+}
+
 function loadOf(flags: Invocation["flags"]): Workload {
-  const seconds = (text: string): number => Number.parseFloat(text) * (text.endsWith("m") ? 60 : 1);
+  const isSweep = flags["sweep"] === "true";
+  const budget = flags["p99"] ?? (isSweep ? "100ms" : undefined);
+  if (budget !== undefined && millisOf(budget) < BUDGET_MILLIS_MIN)
+    throw new Error(
+      `--p99 must be at least ${BUDGET_MILLIS_MIN}ms, because the generator's timer is too coarse for less`,
+    );
   return {
     sizeBytes: Number(flags["size"] ?? 512),
     rate: flags["rate"] === "max" ? null : Number(flags["rate"] ?? 1000),
     subjectCount: Number(flags["subjects"] ?? 100),
     requestPercent: Number.parseFloat(flags["requests"] ?? "10"),
-    seconds: seconds(flags["duration"] ?? "30"),
+    seconds: millisOf(flags["duration"] ?? (isSweep ? "5s" : "30s")) / 1000,
+    budgetMillis: budget === undefined ? null : millisOf(budget),
     subjectPrefix: flags["subject"] ?? "isthmus.bench",
     inboxPrefix: flags["inbox-prefix"] ?? "_INBOX",
-    timeoutMillis: 1000 * seconds(flags["timeout"] ?? "5"),
+    timeoutMillis: millisOf(flags["timeout"] ?? "5s"),
   };
 }
 
-const count = (value: number): string => Math.round(value).toLocaleString("en-US");
-
-function loadText({ sizeBytes, rate, subjectCount, requestPercent, seconds }: Workload): string {
-  const pace = rate === null ? "maximum throughput" : `${count(rate)} messages/s`;
-  return `${pace} for ${seconds} s: ${count(sizeBytes)} B on ${count(subjectCount)} subjects, ${requestPercent} % requests`;
-}
-
-function problemsOf({ load, messages, responses, limitedBy }: Result): string[] {
-  const problems = Object.entries({ messages, responses }).flatMap(([name, counts]) =>
-    (["lost", "duplicated", "reordered"] as const)
-      .filter((fault) => counts[fault] > 0)
-      .map((fault) => `${count(counts[fault])} ${name} ${fault}`),
-  );
-  return load.rate === null || limitedBy === null ? problems : [...problems, "rate not reached"];
-}
-
-function report(result: Result, problems: readonly string[]): string {
-  const { messages, responses, limitedBy } = result;
-  const rows = (cells: (counts: Counts) => string[], names: readonly [string, string]): string[][] =>
-    [messages, responses].flatMap((counts, at) =>
-      counts.sent === 0 ? [] : [[names[at]!, ...cells(counts)]],
+function sweepOf(flags: Invocation["flags"], { rate, seconds }: Workload): LoadPlan["sweep"] {
+  if (flags["sweep"] !== "true") {
+    const misplaced = ["max-rate", "max-duration"].find((key) => key in flags);
+    if (misplaced !== undefined) throw new Error(`--${misplaced} limits a sweep; add --sweep`);
+    return null;
+  }
+  const maxRate = Number(flags["max-rate"] ?? 1_000_000);
+  const maxSeconds = millisOf(flags["max-duration"] ?? "5m") / 1000;
+  if (rate === null || rate > maxRate)
+    throw new Error(`a sweep begins at --rate, which must be a number up to --max-rate (${maxRate})`);
+  if (seconds >= maxSeconds)
+    throw new Error(
+      `--duration is the length of one step, and must be less than --max-duration (${maxSeconds}s)`,
     );
-  const counted = rows(
-    (c) => [c.sent, c.received, c.lost, c.duplicated, c.reordered].map(count),
-    ["messages", "responses"],
-  );
-  const delays = rows(
-    (c) => Object.values(c.delayMillis ?? {}).map((millis) => millis.toFixed(2)),
-    ["one way", "round trip"],
-  );
-  const limits = {
-    generator:
-      `The load generator is the limit (${count(100 * result.generatorCpu)} % of a core), not the deployment.\n` +
-      "Run several instances of isthmus bench at once, on free cores or other machines, and add their rates.",
-    deployment: "The deployment is the limit. The delays include the time in its queues.",
-  };
-  return [
-    `\n${count(result.messagesPerSecond)} messages/s, ${result.megabytesPerSecond.toFixed(2)} MB/s\n`,
-    ...table([["", "expected", "received", "lost", "duplicated", "reordered"], ...counted], 1),
-    "",
-    ...table([["delay in ms", "p50", "p90", "p99", "p99.9", "max"], ...delays], 1),
-    "",
-    ...(limitedBy === null ? [] : [limits[limitedBy]]),
-    problems.length === 0 ? "OK: each message arrived once and in order." : `FAILED: ${problems.join(", ")}.`,
-  ].join("\n");
+  return { maxRate, maxSeconds };
+}
+
+/** A duration without a unit is in seconds. */
+function millisOf(duration: string): number {
+  return Number.parseFloat(duration) * (duration.endsWith("ms") ? 1 : duration.endsWith("m") ? 60_000 : 1000);
 }

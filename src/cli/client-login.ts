@@ -41,7 +41,9 @@ export function flagOf({ key, takes, variable, help }: (typeof LOGIN)[number]): 
 /** Returns the login given by the flags that begin with `prefix`. Environment variables are the defaults. */
 export function loginOf(flags: Invocation["flags"], environment: Environment, prefix = ""): ClientLogin {
   const given = LOGIN.map(({ key, variable }) => [key, flags[prefix + key] ?? environment[variable]]);
-  return Object.fromEntries([...given, ["tlsfirst", flags["tlsfirst"]]].filter(([, value]) => value));
+  return Object.fromEntries(
+    [...given, ["tlsfirst", flags[`${prefix}tlsfirst`]]].filter(([, value]) => value),
+  );
 }
 
 /** Merges `over` into `base`. If `over` has an authentication method, the other methods in `base` are
@@ -50,6 +52,11 @@ export function overridden(base: ClientLogin, over: ClientLogin): ClientLogin {
   const others = METHODS.filter((keys) => keys.every((key) => over[key] === undefined));
   const hidden: string[] = others.length === METHODS.length ? [] : others.flat();
   return { ...Object.fromEntries(Object.entries(base).filter(([key]) => !hidden.includes(key))), ...over };
+}
+
+/** Splits a list of server URLs at its commas. A comma before an @ may belong to a password. */
+export function splitUrls(list: string): string[] {
+  return list.split(/,\s*(?=\w+:\/\/|[^@]*$)/);
 }
 
 export interface NatsContext {

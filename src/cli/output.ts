@@ -1,6 +1,8 @@
 // Writes the output of commands completely, even to a slow pipe, and formats rows as aligned columns.
 
+import { accessSync, constants, existsSync, statSync } from "node:fs";
 import { printable } from "../lib/printable.ts";
+import { causeOf } from "../lib/system-error.ts";
 
 type OutputStream = "stdout" | "stderr";
 
@@ -43,6 +45,17 @@ export class Out {
  */
 function print(to: OutputStream, text: string | Uint8Array): Promise<void> {
   return new Promise((resolve) => process[to].write(text, () => resolve()));
+}
+
+/** Throws if the file cannot be written, so that a command fails before its work and not after it. */
+export function checkWritable(file: string): void {
+  if (existsSync(file) && statSync(file).isDirectory())
+    throw new Error(`cannot write ${file}: it is a directory`);
+  try {
+    accessSync(existsSync(file) ? file : file.replace(/[^/]*$/, "."), constants.W_OK);
+  } catch (error) {
+    throw new Error(`cannot write ${file}: ${causeOf(error as Error)}`);
+  }
 }
 
 /** Aligns rows in columns, and returns the lines. Columns from the index `rightFrom` on are right-aligned.

@@ -1,7 +1,6 @@
 // `isthmus survey`: watches a plain super-cluster as a client, and says whether tunnels would help.
 
-import { accessSync, constants, existsSync, writeFileSync } from "node:fs";
-import { causeOf } from "../lib/system-error.ts";
+import { writeFileSync } from "node:fs";
 import {
   flagOf,
   LOGIN,
@@ -10,11 +9,12 @@ import {
   overridden,
   readContext,
   selectedContext,
+  splitUrls,
   TLS_FIRST,
 } from "./client-login.ts";
 import { type Command, CommandError, type Invocation } from "./command.ts";
 import type { Endpoint } from "./load/endpoint.ts";
-import type { Out } from "./output.ts";
+import { checkWritable, type Out } from "./output.ts";
 import { screenOf } from "./screen.ts";
 
 const EXIT_NOT_MEASURED = 2;
@@ -119,19 +119,9 @@ async function open(
 ): Promise<Endpoint> {
   const { openEndpoint } = await import("./load/endpoint.ts");
   const use = { name: "isthmus survey", ifDenied: "allow it", reconnect, inboxPrefix };
-  // A comma before an @ may belong to a password.
-  const [first, ...others] = url.split(/,\s*(?=\w+:\/\/|[^@]*$)/);
+  const [first, ...others] = splitUrls(url);
   return others.reduce(
     (tried, next) => tried.catch(() => openEndpoint(next, login, CONNECT_MILLIS, use)),
     openEndpoint(first!, login, CONNECT_MILLIS, use),
   );
-}
-
-/** Throws if the file cannot be written, so that the command fails before the survey and not after it. */
-function checkWritable(file: string): void {
-  try {
-    accessSync(existsSync(file) ? file : file.replace(/[^/]*$/, "."), constants.W_OK);
-  } catch (error) {
-    throw new Error(`cannot write ${file}: ${causeOf(error as Error)}`);
-  }
 }

@@ -1,11 +1,38 @@
 import { expect, test } from "bun:test";
-import { Tally } from "../../src/cli/load/tally.ts";
+import { countsOf, REMEMBERED_COUNT, Tally } from "../../src/cli/load/tally.ts";
+
+function tallyOf(sentCount: number, arrivals: readonly number[], delayOf = (number: number) => number + 1) {
+  const tally = new Tally();
+  for (let i = 0; i < sentCount; i++) tally.send();
+  for (const number of arrivals) tally.receive(number, delayOf(number));
+  return tally;
+}
 
 test("each number is received, lost, duplicated or reordered, however many were sent", () => {
-  const tally = new Tally();
-  for (let i = 0; i < 20_000; i++) tally.send();
-  for (const number of [0, 2, 1, 2, 19_998, 20_000]) tally.receive(number, number + 1);
-  expect(tally.counts()).toMatchObject({ received: 4, lost: 19_996, duplicated: 1, reordered: 1 });
-  expect(tally.counts().delayMillis!.p50).toBeCloseTo(2);
+  const tally = tallyOf(20_000, [0, 2, 1, 2, 19_998, 20_000]);
+  const counts = countsOf([tally.snapshot(false)]);
+  expect(counts).toMatchObject({ received: 4, lost: 19_996, duplicated: 1, reordered: 1 });
+  expect(counts.delayMillis!.p50).toBeCloseTo(2);
   expect(tally.inFlight).toBe(1);
+});
+
+test("after an interrupt, a message is lost only if a later one has arrived", () => {
+  expect(countsOf([tallyOf(10, [0, 2]).snapshot(true)])).toMatchObject({ sent: 3, received: 2, lost: 1 });
+});
+
+test("the percentiles of several processes are those of all their messages", () => {
+  const [fast, slow] = [tallyOf(9, [0, 1, 2, 3, 4, 5, 6, 7, 8], () => 1), tallyOf(1, [0], () => 60_000)];
+  const { received, delayMillis } = countsOf([fast, slow, new Tally()].map((each) => each.snapshot(false)));
+  expect([received, delayMillis!.p50, delayMillis!.p90]).toEqual([10, 1, 1]);
+  expect(delayMillis!.p99 / 60_000).toBeCloseTo(1);
+});
+
+test("a long test forgets old numbers, and does not mistake new ones for them", () => {
+  const tally = tallyOf(1, [0]);
+  while (tally.sent <= REMEMBERED_COUNT + 1) tally.send();
+  expect([1, REMEMBERED_COUNT, REMEMBERED_COUNT].map((n) => tally.receive(n, 1))).toEqual([
+    false,
+    true,
+    false,
+  ]);
 });

@@ -38,8 +38,12 @@ export interface EndpointUse {
   readonly name: string;
   /** The advice to add to the error if a subject is denied. */
   readonly ifDenied: string;
-  /** Whether to redial the same address, for up to 20 s, if the connection is lost. */
+  /** The advice to add to the error if an option asks for TLS, but the server does not offer it. */
+  readonly ifNoTls?: string;
+  /** Whether to redial, for up to 20 s, if the connection is lost. */
   readonly reconnect: boolean;
+  /** Further addresses to redial. They must have the same scheme and credentials as the first one. */
+  readonly fallbacks?: readonly string[];
   readonly inboxPrefix?: string | undefined;
 }
 
@@ -49,7 +53,12 @@ export interface Endpoint {
   readonly connection: NatsConnection;
   /** Rejects when the server denies a subject or ends the connection. */
   readonly failure: Promise<never>;
+  /** Each reconnect appends the server's name, and the time according to `performance.now`. */
+  readonly reconnects: { readonly server: string; readonly at: number }[];
 }
+
+/** With fallbacks, a silent server is given up within seconds instead of minutes. */
+const FAILOVER = { noRandomize: true, pingInterval: 2000 };
 
 /**
  * Connects to `address`: `[scheme://][user:password@]host[:port]`. Credentials in the URL override those in
@@ -61,35 +70,36 @@ export async function openEndpoint(
   timeoutMillis: number,
   use: EndpointUse,
 ): Promise<Endpoint> {
-  const url = URL.parse(address.includes("://") ? address : `nats://${address}`);
-  if (url === null || !/^(?:nats|tls|wss?):$/.test(url.protocol)) {
-    throw new Error("invalid URL; use nats://host:port, or the scheme tls://, ws:// or wss://");
+  const [url, fallbacks] = [urlOf(address), (use.fallbacks ?? []).map(urlOf)];
+  if (
+    fallbacks.some((other) =>
+      (["protocol", "username", "password"] as const).some((key) => other[key] !== url[key]),
+    )
+  ) {
+    throw new Error("the URLs in a list must all have the same scheme and credentials");
   }
-  // An @ after the host means that the password has an unescaped / ? or #. Refuse the URL, because a part of
-  // the password would be printed as the host or the path.
-  if (`${url.pathname}${url.search}${url.hash}`.includes("@")) {
-    throw new Error("invalid URL; specify one server, and escape / ? # in a password as %2F %3F %23");
-  }
-  const name = `${url.protocol}//${url.host}${url.pathname === "/" ? "" : url.pathname}`;
+  const name = nameOf(url);
   try {
     const [user, password] = [url.username, url.password].map(decodeURIComponent);
     const options = {
-      servers: name,
+      servers: [url, ...fallbacks].map(nameOf),
       name: use.name,
       authenticator: authenticatorsOf(user ? { user, ...(password ? { password } : {}) } : flags),
       timeout: timeoutMillis,
       reconnect: use.reconnect,
       ...(use.inboxPrefix === undefined ? {} : { inboxPrefix: use.inboxPrefix }),
+      ...(fallbacks.length === 0 ? {} : FAILOVER),
       ignoreClusterUpdates: true,
     };
     const connection = url.protocol.startsWith("ws")
       ? await wsconnect(options)
       : await connect({ ...options, ...tlsOf(flags, url.protocol === "tls:") });
-    const failure = failureOf(name, connection, use.ifDenied);
+    const reconnects: Endpoint["reconnects"] = [];
+    const failure = failureOf({ name, connection, reconnects }, use.ifDenied);
     failure.catch(() => {});
-    return { name, connection, failure };
+    return { name, connection, failure, reconnects };
   } catch (error) {
-    throw new Error(connectProblem(name, error));
+    throw new Error(connectProblem(name, error, use));
   }
 }
 
@@ -101,6 +111,23 @@ export async function openEndpoint(
 export function rawHeaderOf(message: Msg): Uint8Array {
   const { _rdata: whole = message.data } = message as Msg & { readonly _rdata?: Uint8Array };
   return whole.subarray(0, whole.length - message.data.length);
+}
+
+function urlOf(address: string): URL {
+  const url = URL.parse(address.includes("://") ? address : `nats://${address}`);
+  if (url === null || !/^(?:nats|tls|wss?):$/.test(url.protocol)) {
+    throw new Error("invalid URL; use nats://host:port, or the scheme tls://, ws:// or wss://");
+  }
+  // An @ after the host means that the password has an unescaped / ? or #. Refuse the URL, because a part of
+  // the password would be printed as the host or the path.
+  if (`${url.pathname}${url.search}${url.hash}`.includes("@")) {
+    throw new Error("invalid URL; escape / ? # in a password as %2F %3F %23");
+  }
+  return url;
+}
+
+function nameOf({ protocol, host, pathname }: URL): string {
+  return `${protocol}//${host}${pathname === "/" ? "" : pathname}`;
 }
 
 function authenticatorsOf({ user, password, token, creds, nkey, jwt, seed }: ClientLogin): Authenticator[] {
@@ -127,20 +154,29 @@ function tlsOf({ tlscert, tlskey, tlsca, tlsfirst }: ClientLogin, isRequired: bo
   return isRequired || Object.keys(tls).length > 0 ? { tls } : {};
 }
 
-function connectProblem(name: string, error: unknown): string {
+function connectProblem(name: string, error: unknown, { ifNoTls }: EndpointUse): string {
   const { message = "connection closed", code = "" } = (error ?? {}) as { message?: string; code?: string };
   if (error instanceof errors.AuthorizationError || error instanceof errors.UserAuthenticationExpiredError) {
     return `${name} refused the login (${message}); check --user and --password, --token, --creds or --nkey`;
   }
   if (error instanceof ConfigurationError) return `cannot read a file for ${name}: ${message}`;
+  if (message === "server does not support 'tls'") {
+    const advice = name.startsWith("tls:") ? "check the port, or use nats://" : ifNoTls;
+    return `${name} does not offer TLS; ${advice ?? "check the port, or leave out the TLS options"}`;
+  }
   if (/cert|tls|ssl/i.test(`${code} ${message}`)) {
     return `TLS with ${name} failed (${message}); check --tlsca, --tlscert, --tlskey and --tlsfirst`;
   }
   return `cannot connect to ${name} (${message}); check that this is a NATS server's client port`;
 }
 
-async function failureOf(name: string, connection: NatsConnection, ifDenied: string): Promise<never> {
+async function failureOf(
+  { name, connection, reconnects }: Omit<Endpoint, "failure">,
+  ifDenied: string,
+): Promise<never> {
   for await (const status of connection.status()) {
+    if (status.type === "reconnect")
+      reconnects.push({ server: connection.info?.server_name ?? status.server, at: performance.now() });
     if (status.type !== "error" || !(status.error instanceof errors.PermissionViolationError)) continue;
     const { operation, subject } = status.error;
     throw new Error(

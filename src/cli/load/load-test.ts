@@ -1,46 +1,47 @@
-// Runs a load test through two NATS endpoints. One publishes numbered events and requests, and the other
-// receives them and responds. Both clients are in this process, so one clock measures the delays.
+// Runs one step of a load test through two NATS endpoints. One publishes numbered events and requests, and
+// the other receives them and responds. Both clients are in this process, so one clock measures the delays.
+//
+// The load is an open loop: a message's delay counts from the time at which it was due, so a stall delays
+// every message that should have been sent meanwhile. To tell whose stall it was, the test also measures each
+// message's time in transit: from when it was sent, and without the time for which this process did not run.
 
 import { randomBytes } from "node:crypto";
-import type { Msg } from "@nats-io/transport-node";
+import type { Msg, Subscription } from "@nats-io/transport-node";
 import { type Endpoint, rawHeaderOf } from "./endpoint.ts";
-import { type Counts, Tally } from "./tally.ts";
+import type { ClientReconnect, LoadInterval, Workload } from "./report.ts";
+import { Delays, Tally, type TallySnapshot } from "./tally.ts";
 
-export interface Workload {
-  readonly sizeBytes: number;
-  /** Messages per second, or null to send as fast as the deployment delivers them. */
-  readonly rate: number | null;
-  readonly subjectCount: number;
-  readonly requestPercent: number;
+/** What one process measured. `LoadStep` describes the fields that both have. */
+export interface Measurement {
   readonly seconds: number;
-  readonly subjectPrefix: string;
-  readonly inboxPrefix: string;
-  /** The longest wait for a probe to get through before the test, and for each further message after the last
-   *  one was sent. */
-  readonly timeoutMillis: number;
-}
-
-export interface Result {
-  readonly load: Workload;
-  /** The time from the first message to the last arrival, but at least the load's duration. */
-  readonly seconds: number;
-  readonly messagesPerSecond: number;
-  /** Payload throughput in one direction. */
-  readonly megabytesPerSecond: number;
-  /** The counts of events and requests, with their one-way delay. */
-  readonly messages: Counts;
-  /** The counts of responses, with the round-trip time. `sent` is the number of requests. */
-  readonly responses: Counts;
-  /** The bottleneck, if the requested rate was not reached or no rate was set; otherwise null. */
-  readonly limitedBy: "generator" | "deployment" | null;
-  /** Processor time of this process, as a share of one core. */
-  readonly generatorCpu: number;
+  readonly interrupted: boolean;
+  readonly messages: TallySnapshot;
+  readonly responses: TallySnapshot;
+  /** The messages' times in transit, as encoded `Delays`. */
+  readonly transitDelays: string;
+  /** The total time for which messages were due, but the window was full. */
+  readonly blockedMillis: number;
+  /** The CPU time of this process while it was sending, as a share of one core. */
+  readonly cpu: number;
+  /** The share of that time for which this process did not run. */
+  readonly pausedShare: number;
+  /** The longest time for which this process did not run. */
+  readonly pauseMillis: number;
+  readonly gapMillis: number;
+  readonly gapAtSeconds: number;
+  readonly reconnects: readonly ClientReconnect[];
+  readonly timeline: readonly LoadInterval[];
 }
 
 /**
- * Byte offsets in a payload: the send time, the message's sequence number, and its request sequence number.
+ * Byte offsets in a payload: the time at which the message was due, the low 32 bits of its sequence number,
+ * and the time from then until it was sent, less all pauses of this process before it was sent.
  */
-const [TIME_AT, NUMBER_AT, REQUEST_AT, SIZE_BYTES_MIN] = [0, 8, 12, 16];
+const [DUE_AT, NUMBER_AT, SENT_AT] = [0, 8, 12];
+export const SIZE_BYTES_MIN = 16;
+
+/** The test wakes up about once per millisecond. Any time beyond this between two wake-ups is a pause. */
+export const TICK_MILLIS = 2;
 
 /**
  * The sender pauses while this many bytes or messages are in flight. The window is far below nats-server's
@@ -65,72 +66,103 @@ const BATCH_MESSAGES = 500;
  */
 const TEXT_BYTES = 16 << 20;
 
-const RATE_REACHED = 0.97;
-const CPU_SATURATED = 0.85;
+const INTERVAL_COUNT = 50;
 const PROBE_MILLIS = 100;
 /** How long to keep listening after the last message, to detect late duplicates. */
 const LINGER_MILLIS = 250;
 
+/** Returns the text from which a LoadTest cuts payloads of this size. */
+export function randomText(sizeBytes: number): Buffer {
+  return Buffer.from(randomBytes(Math.ceil((TEXT_BYTES + sizeBytes) / 2)).toString("hex"));
+}
+
 export class LoadTest {
   readonly #messages = new Tally();
   readonly #responses = new Tally();
+  readonly #transitDelays = new Delays();
+  readonly #timeline = Array.from({ length: INTERVAL_COUNT }, () => ({ received: 0, delayMillis: 0 }));
   readonly #subject: string;
   readonly #inbox: string;
-  readonly #text: Buffer;
+  readonly #subscriptions: readonly Subscription[];
   #probe: "sent" | "arrived" | "answered" = "sent";
+  #isStopped = false;
+  #start = 0;
+  #lastWakeUp = 0;
+  #pausedMillis = 0;
+  #longestPauseMillis = 0;
+  #blockedMillis = 0;
+  /** The last arrival of a message or a response. */
   #lastArrival = 0;
-  #windowWaitMillis = 0;
+  #lastMessageArrival = 0;
+  #gap = { gapMillis: 0, gapAtSeconds: 0 };
 
   constructor(
     private readonly from: Endpoint,
     private readonly to: Endpoint,
     private readonly load: Workload,
+    private readonly text: Buffer,
   ) {
     const id = randomBytes(6).toString("hex");
     this.#subject = `${load.subjectPrefix}.${id}`;
     this.#inbox = `${load.inboxPrefix}.${id}`;
-    const sizeMax = Math.min(...[from, to].map(({ connection }) => connection.info!.max_payload));
-    if (load.sizeBytes < SIZE_BYTES_MIN || load.sizeBytes > sizeMax) {
-      throw new Error(`--size must be between ${SIZE_BYTES_MIN} and the servers' max_payload of ${sizeMax}`);
-    }
-    this.#text = Buffer.from(randomBytes(Math.ceil((TEXT_BYTES + load.sizeBytes) / 2)).toString("hex"));
+    this.#subscriptions = [
+      subscribe(to, `${this.#subject}.*`, (message) => this.#onMessage(message)),
+      subscribe(from, `${this.#inbox}.*`, (message) => this.#onResponse(message)),
+    ];
   }
 
   /** Throws an Error with the remedy if nothing arrives, a subject is denied, or a connection ends. */
-  run(): Promise<Result> {
-    return Promise.race([this.from.failure, this.to.failure, this.#run()]);
+  prepare(): Promise<void> {
+    return this.#unlessFailed(this.#awaitPath());
   }
 
-  async #run(): Promise<Result> {
-    const { rate, seconds, sizeBytes } = this.load;
-    subscribe(this.to, `${this.#subject}.*`, (message) => this.#onMessage(message));
-    subscribe(this.from, `${this.#inbox}.*`, (message) => this.#onResponse(message));
-    await this.#awaitPath();
+  /** Call it after `prepare`. Throws an Error if a subject is denied or a connection ends. */
+  run(): Promise<Measurement> {
+    return this.#unlessFailed(this.#run());
+  }
+
+  /** Makes `run` return without waiting for the messages in flight. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Publishing on a closed connection throws, but the endpoint's failure gives the reason. */
+  #unlessFailed<T>(work: Promise<T>): Promise<T> {
+    const ends = [this.from, this.to];
+    const explained = work.catch(
+      (error) => ends.find(({ connection }) => connection.isClosed())?.failure ?? Promise.reject(error),
+    );
+    return Promise.race([...ends.map(({ failure }) => failure), explained]);
+  }
+
+  async #run(): Promise<Measurement> {
     const [start, cpuBefore] = [performance.now(), process.cpuUsage()];
-    await this.#sendAll(start);
-    const { user, system } = process.cpuUsage(cpuBefore);
-    const generatorCpu = (user + system) / 1000 / (performance.now() - start);
+    this.#start = this.#lastWakeUp = start;
+    await this.#sendAll();
+    const [end, { user, system }] = [performance.now(), process.cpuUsage(cpuBefore)];
+    const pausedShare = this.#pausedMillis / (end - start);
     await this.#awaitArrivals();
-    const elapsed = Math.max(seconds, (this.#lastArrival - start) / 1000);
-    const messagesPerSecond = this.#messages.received / elapsed;
-    // The last messages are always late by the path's latency. A much longer delay indicates a backlog.
-    const hadBacklog = elapsed > 1.1 * seconds + 1;
-    const isReached =
-      rate !== null && this.#messages.sent + 1 >= RATE_REACHED * rate * seconds && !hadBacklog;
-    const waitedForPath = hadBacklog || this.#windowWaitMillis / 1000 > 0.1 * seconds;
+    const interrupted = this.#isStopped;
+    if (this.#messages.inFlight > 0) this.#noteGap(end);
+    if (!interrupted) await Bun.sleep(LINGER_MILLIS);
+    for (const subscription of this.#subscriptions) subscription.unsubscribe();
     return {
-      load: this.load,
-      seconds: elapsed,
-      messagesPerSecond,
-      megabytesPerSecond: (messagesPerSecond * sizeBytes) / 1e6,
-      messages: this.#messages.counts(),
-      responses: this.#responses.counts(),
-      limitedBy: isReached
-        ? null
-        : waitedForPath && generatorCpu < CPU_SATURATED
-          ? "deployment"
-          : "generator",
-      generatorCpu,
+      seconds: (Math.max(end, this.#lastMessageArrival) - start) / 1000,
+      interrupted,
+      messages: this.#messages.snapshot(interrupted),
+      responses: this.#responses.snapshot(interrupted),
+      transitDelays: this.#transitDelays.encoded(),
+      blockedMillis: this.#blockedMillis,
+      cpu: (user + system) / 1000 / (end - start),
+      pausedShare,
+      pauseMillis: this.#longestPauseMillis,
+      ...this.#gap,
+      reconnects: (["from", "to"] as const).flatMap((name) =>
+        this[name].reconnects
+          .splice(0)
+          .map(({ server, at }) => ({ end: name, server, atSeconds: Math.max(0, at - start) / 1000 })),
+      ),
+      timeline: this.#timeline,
     };
   }
 
@@ -160,43 +192,85 @@ export class LoadTest {
           `In the second region, ${explain(reply)}`;
   }
 
-  async #sendAll(start: number): Promise<void> {
+  async #sendAll(): Promise<void> {
     const { rate, seconds, sizeBytes } = this.load;
     const window = Math.min(WINDOW_MESSAGES, Math.ceil(WINDOW_BYTES / sizeBytes));
     const batch = Math.min(BATCH_MESSAGES, Math.ceil(BATCH_BYTES / sizeBytes));
+    const start = this.#start;
     let sentAt = start;
-    for (let now = start; now - start < seconds * 1000; now = performance.now()) {
+    for (let now = start; now - start < seconds * 1000 && !this.#isStopped; now = this.#wakeUp()) {
       const due = rate === null ? batch : Math.floor(((now - start) * rate) / 1000) + 1 - this.#messages.sent;
       const room = window - Math.max(this.#messages.inFlight, this.#responses.inFlight);
       const isSilent = now - Math.max(sentAt, this.#lastArrival) >= SILENCE_MILLIS;
       const count = Math.min(due, Math.max(room, isSilent ? 1 : 0), batch);
+      const pausedBefore = this.#pausedMillis;
       if (count > 0) sentAt = now;
-      for (let i = 0; i < count; i++) this.#send();
-      if (this.from.connection.isClosed()) return;
+      for (let i = 0; i < count; i++) this.#send(now);
       await (count === batch ? new Promise(setImmediate) : Bun.sleep(1));
-      if (room < Math.min(due, batch)) this.#windowWaitMillis += performance.now() - now;
+      if (due > 0 && room < Math.min(due, batch))
+        this.#blockedMillis += this.#wakeUp() - now - (this.#pausedMillis - pausedBefore);
     }
   }
 
-  #send(): void {
-    const { subjectCount, requestPercent, sizeBytes } = this.load;
+  /** Returns the time, and accounts for a pause since the last call. */
+  #wakeUp(): number {
+    const now = performance.now();
+    const pauseMillis = Math.max(0, now - this.#lastWakeUp - TICK_MILLIS);
+    this.#pausedMillis += pauseMillis;
+    this.#longestPauseMillis = Math.max(this.#longestPauseMillis, pauseMillis);
+    this.#lastWakeUp = now;
+    return now;
+  }
+
+  #send(now: number): void {
+    const { rate, subjectCount, sizeBytes } = this.load;
     const number = this.#messages.send();
-    const isRequest = this.#responses.sent * 100 < this.#messages.sent * requestPercent;
+    const isRequest = this.#requestsBefore(number + 1) > this.#responses.sent;
+    if (isRequest) this.#responses.send();
+    const due = rate === null ? now : this.#start + (1000 * number) / rate;
     const textAt = (number * sizeBytes) % TEXT_BYTES;
     // Copy the text, because the client library keeps a reference to the payload until it is written.
-    const payload = Buffer.from(this.#text.subarray(textAt, textAt + sizeBytes));
-    payload.writeDoubleLE(performance.now(), TIME_AT);
-    payload.writeUInt32LE(number, NUMBER_AT);
-    if (isRequest) payload.writeUInt32LE(this.#responses.send(), REQUEST_AT);
+    const payload = Buffer.from(this.text.subarray(textAt, textAt + sizeBytes));
+    payload.writeDoubleLE(due, DUE_AT);
+    payload.writeUInt32LE(number >>> 0, NUMBER_AT);
+    payload.writeFloatLE(now - this.#pausedMillis - due, SENT_AT);
     const options = isRequest ? { reply: `${this.#inbox}.${number}` } : {};
     this.from.connection.publish(`${this.#subject}.${number % subjectCount}`, payload, options);
   }
 
+  /** How many earlier messages are requests. If this one is a request too, that is its sequence number. */
+  #requestsBefore(number: number): number {
+    return Math.ceil((number * this.load.requestPercent) / 100);
+  }
+
   #onMessage(message: Msg): void {
     if (message.data.length === 0 && this.#probe === "sent") this.#probe = "arrived";
-    if (message.data.length === 0 || this.#record(this.#messages, message, NUMBER_AT)) {
-      message.respond(message.data);
+    if (message.data.length === 0 || this.#recordMessage(message)) message.respond(message.data);
+  }
+
+  /** Returns whether this is one of the test's messages, and its first arrival. */
+  #recordMessage(message: Msg): boolean {
+    const view = this.#arrived(message);
+    if (view === null) return false;
+    const now = this.#lastArrival;
+    const delayMillis = now - view.getFloat64(DUE_AT, true);
+    if (!this.#messages.receive(this.#numberOf(view), delayMillis)) return false;
+    this.#transitDelays.record(delayMillis - view.getFloat32(SENT_AT, true) - this.#pausedMillis);
+    if (this.#messages.received > 1) this.#noteGap(now);
+    this.#lastMessageArrival = now;
+    const interval =
+      this.#timeline[Math.floor((INTERVAL_COUNT * (now - this.#start)) / 1000 / this.load.seconds)];
+    if (interval !== undefined) {
+      interval.received++;
+      interval.delayMillis = Math.max(interval.delayMillis, delayMillis);
     }
+    return true;
+  }
+
+  #noteGap(until: number): void {
+    const since = Math.max(this.#start, this.#lastMessageArrival);
+    if (until - since > this.#gap.gapMillis)
+      this.#gap = { gapMillis: until - since, gapAtSeconds: (since - this.#start) / 1000 };
   }
 
   /**
@@ -204,28 +278,39 @@ export class LoadTest {
    * responders" status, and is ignored.
    */
   #onResponse(message: Msg): void {
-    if (message.data.length > 0) this.#record(this.#responses, message, REQUEST_AT);
-    else if (rawHeaderOf(message).length === 0) this.#probe = "answered";
+    const view = this.#arrived(message);
+    if (view !== null) {
+      const delayMillis = this.#lastArrival - view.getFloat64(DUE_AT, true);
+      this.#responses.receive(this.#requestsBefore(this.#numberOf(view)), delayMillis);
+    } else if (message.data.length === 0 && rawHeaderOf(message).length === 0) this.#probe = "answered";
   }
 
-  #record(tally: Tally, { data }: Msg, numberAt: number): boolean {
-    if (data.length !== this.load.sizeBytes) return false;
-    const view = new DataView(data.buffer, data.byteOffset, SIZE_BYTES_MIN);
-    this.#lastArrival = performance.now();
-    return tally.receive(view.getUint32(numberAt, true), this.#lastArrival - view.getFloat64(TIME_AT, true));
+  /** Notes the time of an arrival, and returns the head of its payload; null if it has another size. */
+  #arrived({ data }: Msg): DataView | null {
+    if (data.length !== this.load.sizeBytes) return null;
+    this.#lastArrival = this.#wakeUp();
+    return new DataView(data.buffer, data.byteOffset, SIZE_BYTES_MIN);
+  }
+
+  /** Returns the latest sequence number that has the low 32 bits in the payload. */
+  #numberOf(view: DataView): number {
+    const { sent } = this.#messages;
+    return sent - ((sent - view.getUint32(NUMBER_AT, true)) >>> 0);
   }
 
   async #awaitArrivals(): Promise<void> {
     const end = performance.now();
     const isMissing = (): boolean => [this.#messages, this.#responses].some((t) => t.received < t.sent);
-    while (isMissing() && performance.now() - Math.max(end, this.#lastArrival) < this.load.timeoutMillis) {
-      await Bun.sleep(10);
+    while (isMissing() && !this.#isStopped) {
+      if (this.#wakeUp() - Math.max(end, this.#lastArrival) >= this.load.timeoutMillis) return;
+      await Bun.sleep(1);
     }
-    await Bun.sleep(LINGER_MILLIS);
   }
 }
 
 /** Subscription errors are ignored here, because the endpoint's `failure` reports them. */
-function subscribe({ connection }: Endpoint, subject: string, receive: (message: Msg) => void): void {
-  connection.subscribe(subject, { callback: (error, message) => (error ? undefined : receive(message)) });
+function subscribe({ connection }: Endpoint, subject: string, receive: (message: Msg) => void): Subscription {
+  return connection.subscribe(subject, {
+    callback: (error, message) => (error ? undefined : receive(message)),
+  });
 }

@@ -1,6 +1,6 @@
 // Counts the received, lost, duplicated and reordered messages of one sender, and records their delays.
 
-import { build } from "hdr-histogram-js";
+import { build, decodeFromCompressedBase64, encodeIntoCompressedBase64 } from "hdr-histogram-js";
 
 /** Delays in milliseconds. */
 interface Percentiles {
@@ -23,15 +23,35 @@ export interface Counts {
   readonly delayMillis: Percentiles | null;
 }
 
+/** The state of a Tally, in a form that can be sent to another process. */
+export interface TallySnapshot extends Omit<Counts, "lost" | "delayMillis"> {
+  readonly delays: string;
+}
+
+/** The number of recent messages that a Tally remembers. An older message that still arrives stays lost. */
+export const REMEMBERED_COUNT = 1 << 24;
+
+export class Delays {
+  readonly #micros = build({ numberOfSignificantValueDigits: 3 });
+
+  record(millis: number): void {
+    this.#micros.recordValue(Math.max(0, Math.round(millis * 1000)));
+  }
+
+  encoded(): string {
+    return encodeIntoCompressedBase64(this.#micros);
+  }
+}
+
 export class Tally {
   sent = 0;
   received = 0;
   #duplicated = 0;
   #reordered = 0;
   #highest = -1;
-  /** A bit set of the sequence numbers that have arrived. */
-  #seen = new Uint8Array(1024);
-  readonly #delayMicros = build({ numberOfSignificantValueDigits: 3 });
+  /** A ring of bits, which are set for the sequence numbers that have arrived. */
+  readonly #seen = new Uint8Array(REMEMBERED_COUNT / 8);
+  readonly #delays = new Delays();
 
   /**
    * The number of messages sent after the highest sequence number that has arrived. Earlier missing messages
@@ -43,41 +63,64 @@ export class Tally {
 
   /** Counts a sent message and returns its sequence number. */
   send(): number {
-    if (this.sent >>> 3 === this.#seen.length) {
-      const seen = this.#seen;
-      this.#seen = new Uint8Array(2 * seen.length);
-      this.#seen.set(seen);
-    }
+    this.#seen[byteOf(this.sent)]! &= ~bitOf(this.sent);
     return this.sent++;
   }
 
-  /** Returns false for a duplicate, and for a number that was never sent. */
+  /** Returns false for a duplicate, and for a number that was never sent or is no longer remembered. */
   receive(number: number, delayMillis: number): boolean {
-    if (number >= this.sent) return false;
-    const bit = 1 << (number & 7);
-    if ((this.#seen[number >>> 3]! & bit) !== 0) {
+    if (number >= this.sent || number < Math.max(0, this.sent - REMEMBERED_COUNT)) return false;
+    if ((this.#seen[byteOf(number)]! & bitOf(number)) !== 0) {
       this.#duplicated++;
       return false;
     }
-    this.#seen[number >>> 3]! |= bit;
+    this.#seen[byteOf(number)]! |= bitOf(number);
     this.received++;
     if (number < this.#highest) this.#reordered++;
     else this.#highest = number;
-    this.#delayMicros.recordValue(Math.round(delayMillis * 1000));
+    this.#delays.record(delayMillis);
     return true;
   }
 
-  counts(): Counts {
-    const { sent, received } = this;
-    const at = (percentile: number): number => this.#delayMicros.getValueAtPercentile(percentile) / 1000;
+  /** If the test was interrupted, the messages in flight are left out, because they may yet arrive. */
+  snapshot(isInterrupted: boolean): TallySnapshot {
     return {
-      sent,
-      received,
-      lost: sent - received,
+      sent: this.sent - (isInterrupted ? this.inFlight : 0),
+      received: this.received,
       duplicated: this.#duplicated,
       reordered: this.#reordered,
-      delayMillis:
-        received === 0 ? null : { p50: at(50), p90: at(90), p99: at(99), p999: at(99.9), max: at(100) },
+      delays: this.#delays.encoded(),
     };
   }
+}
+
+/** Adds up the tallies of several senders. */
+export function countsOf(tallies: readonly TallySnapshot[]): Counts {
+  const total = (key: Exclude<keyof TallySnapshot, "delays">): number =>
+    tallies.reduce((sum, tally) => sum + tally[key], 0);
+  return {
+    sent: total("sent"),
+    received: total("received"),
+    lost: total("sent") - total("received"),
+    duplicated: total("duplicated"),
+    reordered: total("reordered"),
+    delayMillis: percentilesOf(tallies.map(({ delays }) => delays)),
+  };
+}
+
+/** Merges the results of `Delays.encoded`. Returns null if they are all empty. */
+export function percentilesOf(encoded: readonly string[]): Percentiles | null {
+  const micros = build({ numberOfSignificantValueDigits: 3 });
+  for (const each of encoded) micros.add(decodeFromCompressedBase64(each));
+  if (micros.totalCount === 0) return null;
+  const at = (percentile: number): number => micros.getValueAtPercentile(percentile) / 1000;
+  return { p50: at(50), p90: at(90), p99: at(99), p999: at(99.9), max: at(100) };
+}
+
+function byteOf(number: number): number {
+  return (number & (REMEMBERED_COUNT - 1)) >>> 3;
+}
+
+function bitOf(number: number): number {
+  return 1 << (number & 7);
 }

@@ -4,7 +4,7 @@ import { afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test"
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createUser } from "@nats-io/nkeys";
-import type { Result } from "../../../src/cli/load/load-test.ts";
+import type { LoadReport } from "../../../src/cli/load/report.ts";
 import { Authority } from "../../lab/certificates.ts";
 import { ISTHMUS_COMMAND, type JsonObject } from "../../lab/member.ts";
 import { Operator } from "../../lab/operator.ts";
@@ -20,7 +20,8 @@ guardProcesses();
 async function bench(...flags: readonly string[]) {
   const child = Bun.spawn([...ISTHMUS_COMMAND, "bench", "--duration", "1s", ...flags], { stderr: "pipe" });
   const [text, error, code] = await Promise.all([child.stdout.text(), child.stderr.text(), child.exited]);
-  return { text, error, code, json: () => JSON.parse(text) as Result & { problems: string[] } };
+  const report = () => JSON.parse(text) as LoadReport;
+  return { text, error, code, report, step: () => report().steps[0]! };
 }
 
 describeWith("isthmus bench across two regions", ["isthmus", "2.15"], () => {
@@ -61,7 +62,7 @@ describeWith("isthmus bench across two regions", ["isthmus", "2.15"], () => {
     );
     for (const name of ["east/1", "west/1"]) pair().world.cables(name).gateways[0]!.delay(0);
     await witness.flush();
-    const { messages, responses } = run.json();
+    const { messages, responses } = run.step();
     expect(messages).toMatchObject({ received: subjects.length, lost: 0, duplicated: 0, reordered: 0 });
     expect(subjects.length).toBeLessThan(202);
     expect(new Set(subjects).size).toBe(7);
@@ -88,7 +89,9 @@ describeWith("isthmus bench across two regions", ["isthmus", "2.15"], () => {
       "16",
       "--json",
     );
-    expect(run.json()).toMatchObject({ limitedBy: "generator", problems: ["rate not reached"] });
+    // Which of the two it is depends on what else this machine is doing.
+    expect(run.step().limitedBy).toBeOneOf(["generator", "machine"]);
+    expect(run.report().problems).toEqual(["rate not reached"]);
     expect(run.code).toBe(1);
   });
 
@@ -150,7 +153,7 @@ describeWith("isthmus bench across two regions", ["isthmus", "2.15"], () => {
       "--timeout",
       "3",
     );
-    const { messages, responses } = run.json();
+    const { messages, responses } = run.step();
     expect(messages.lost).toBe(Math.floor(messages.sent / 4));
     expect(responses.received).toBeGreaterThan(0);
     expect(run.code).toBe(1);
@@ -169,9 +172,9 @@ describeWith("isthmus bench with the logins of the nats command", ["2.15"], () =
   async function outcome(config: JsonObject, flags: readonly string[], url?: string): Promise<string> {
     const server = await world.run("server", "2.15", config);
     const at = url ?? server.clientUrl;
-    const { text, error } = await bench("--from", at, "--to", at, "--rate", "1", ...flags);
+    const { text, error, code } = await bench("--from", at, "--to", at, "--rate", "1", ...flags);
     await server.stop();
-    return error || text.trim().split("\n").at(-1)!;
+    return code === 2 ? error : text.trim().split("\n").at(-1)!;
   }
 
   test.each([false, true])("logs in with a client certificate (handshake first: %p)", async (isFirst) => {
@@ -198,10 +201,10 @@ describeWith("isthmus bench with the logins of the nats command", ["2.15"], () =
     const server = await world.run("server", "2.15", { authorization: { token: "t0ken" } });
     const ends = ["--from", `t0ken@${server.clientUrl.slice("nats://".length)}`, "--to", server.clientUrl];
     const run = await bench(...ends, "--rate", "1", "--user", "a", "--password", "b", "--to-token", "t0ken");
-    expect([run.error, run.code]).toEqual(["", 0]);
+    expect(run.code, run.error).toBe(0);
   });
 
-  test.each(["u:1/secret@a", "u:secret@a,nats://u:secret@b"])("the URL %s is not printed", async (url) => {
+  test.each(["u:1/secret@a", "u:1#secret@a,nats://u:secret@b"])("the URL %s is not printed", async (url) => {
     const { error } = await bench("--from", `nats://${url}`, "--to", "b");
     expect(error).toContain("invalid URL");
     expect(error).not.toContain("secret");
@@ -226,7 +229,7 @@ describeWith("isthmus bench with the logins of the nats command", ["2.15"], () =
     ];
     const login = ["--from", clientUrl, "--to", clientUrl, "--user", "a", "--password", "b"];
     const run = await bench(...login, ...load, "--timeout", "2", "--json");
-    expect(run.json().messages.received).toBeGreaterThan(1);
+    expect(run.step().messages.received).toBeGreaterThan(1);
   });
 
   test("logs in with an NKey", async () => {

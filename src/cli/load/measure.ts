@@ -1,0 +1,133 @@
+// Conducts a load test: checks the servers, runs one step or a sweep, and returns the report.
+
+import { PRODUCT_VERSION } from "../../lib/version.ts";
+import { LoadGenerator } from "./generator.ts";
+import { type LoadEnd, type LoadEnds, openEnd } from "./generator-process.ts";
+import { SIZE_BYTES_MIN } from "./load-test.ts";
+import { ServerMonitor } from "./monitor.ts";
+import { problemsOf } from "./render.ts";
+import type { LoadedServer, LoadReport, LoadStep, SweepResult, Workload } from "./report.ts";
+import { stepOf } from "./step.ts";
+import { sweep } from "./sweep.ts";
+
+export interface LoadPlan {
+  readonly ends: LoadEnds;
+  /** In a sweep, it has a rate and a budget. */
+  readonly load: Workload;
+  readonly sweep: { readonly maxRate: number; readonly maxSeconds: number } | null;
+  /** Null to begin with one process, and to add more as a sweep needs them. */
+  readonly processCount: number | null;
+  readonly monitorUrls: readonly string[];
+}
+
+export interface LoadProgress {
+  began(load: Workload): void;
+  ended(step: LoadStep): void;
+}
+
+/**
+ * Aborting `interrupt` ends the test with a report of what has been measured. Throws an Error with the remedy
+ * if something fails before the first step is complete. Leaves no process behind.
+ */
+export async function measure(
+  plan: LoadPlan,
+  progress: LoadProgress,
+  interrupt: AbortSignal,
+): Promise<LoadReport> {
+  const { ends, load } = plan;
+  const [from, to] = [await checkEnd(ends[0], load), await checkEnd(ends[1], load)];
+  const monitors = await Promise.all(
+    plan.monitorUrls.map((url) => ServerMonitor.open(url, load.timeoutMillis)),
+  );
+  const head = { date: new Date().toISOString(), version: PRODUCT_VERSION, from, to, load };
+  const generator = new LoadGenerator(ends, plan.processCount ?? 1);
+  const steps: LoadStep[] = [];
+  const errors: string[] = [];
+
+  /** Returns null if the step did not run to its end. */
+  const run = async (rate: number | null, stop: AbortSignal): Promise<LoadStep | null> => {
+    try {
+      const step = await runStep({ ...load, rate }, generator, monitors, progress, stop);
+      steps.push(step);
+      progress.ended(step);
+      return step.interrupted ? null : step;
+    } catch (error) {
+      if (stop.aborted) return null;
+      if (steps.length === 0) throw error;
+      errors.push((error as Error).message);
+      return null;
+    }
+  };
+
+  const runSweep = async (maxRate: number, maxMillis: number): Promise<SweepResult> => {
+    const lastStart = performance.now() + maxMillis - 1000 * load.seconds;
+    const timeout = AbortSignal.timeout(maxMillis);
+    const stop = AbortSignal.any([interrupt, timeout]);
+    const result = await sweep(load.rate!, maxRate, {
+      run: async (rate) => {
+        if (performance.now() > lastStart) return "max-duration";
+        return (await run(rate, stop)) ?? (timeout.aborted ? "max-duration" : "interrupt");
+      },
+      addProcess: () => plan.processCount === null && generator.addProcess(),
+    });
+    return { budgetMillis: load.budgetMillis!, ...result };
+  };
+
+  try {
+    if (plan.sweep === null) await run(load.rate, interrupt);
+    const result = plan.sweep && (await runSweep(plan.sweep.maxRate, 1000 * plan.sweep.maxSeconds));
+    return { ...head, steps, sweep: result, problems: [...problemsOf(steps, result), ...errors] };
+  } finally {
+    await generator.close();
+  }
+}
+
+/** Connects to each server of an end, so that a mistake shows before a failover. Returns the first. */
+async function checkEnd(end: LoadEnd, { sizeBytes, timeoutMillis }: Workload): Promise<LoadedServer> {
+  const servers: LoadedServer[] = [];
+  for (const url of end.urls) {
+    const { name, connection } = await openEnd({ ...end, urls: [url] }, timeoutMillis);
+    const { server_name, version, max_payload } = connection.info!;
+    await connection.close();
+    if (sizeBytes < SIZE_BYTES_MIN || sizeBytes > max_payload)
+      throw new Error(
+        `--size must be between ${SIZE_BYTES_MIN} and ${max_payload}, the max_payload of ${name}`,
+      );
+    servers.push({ url: name, name: server_name, version });
+  }
+  return servers[0]!;
+}
+
+/** Throws if `stop` is aborted before the load begins. */
+async function runStep(
+  load: Workload,
+  generator: LoadGenerator,
+  monitors: readonly ServerMonitor[],
+  progress: LoadProgress,
+  stop: AbortSignal,
+): Promise<LoadStep> {
+  stop.throwIfAborted();
+  const stopped = Promise.withResolvers<void>();
+  const onStop = (): void => {
+    generator.stop();
+    stopped.resolve();
+  };
+  stop.addEventListener("abort", onStop);
+  try {
+    await Promise.race([generator.prepare(load), stopped.promise]);
+    stop.throwIfAborted();
+    progress.began(load);
+    const watched = Promise.all(monitors.map((monitor) => monitor.watch(load.seconds, stop)));
+    const step = stepOf(load, await generator.run());
+    const servers = (await watched).map((usage) => ({
+      ...usage,
+      cpuMicrosPerMessage:
+        usage.cpu === null || step.messages.received === 0
+          ? null
+          : (1e6 * usage.cpu) / step.messagesPerSecond,
+    }));
+    return { ...step, servers };
+  } finally {
+    stop.removeEventListener("abort", onStop);
+  }
+}

@@ -1,0 +1,79 @@
+// Merges what the generator's processes measured in one step, and decides whether it held, and if not, why.
+
+import { type Measurement, TICK_MILLIS } from "./load-test.ts";
+import type { LoadStep, Workload } from "./report.ts";
+import { countsOf, percentilesOf } from "./tally.ts";
+
+const RATE_REACHED = 0.97;
+const CPU_SATURATED = 0.85;
+
+export const FAULTS = ["lost", "duplicated", "reordered"] as const;
+
+/** `parts` has one measurement for each process. */
+export function stepOf(load: Workload, parts: readonly Measurement[]): Omit<LoadStep, "servers"> {
+  const { rate, budgetMillis } = load;
+  const highest = (figure: (part: Measurement) => number): number => Math.max(...parts.map(figure));
+  const messages = countsOf(parts.map((part) => part.messages));
+  const responses = countsOf(parts.map((part) => part.responses));
+  const seconds = highest((part) => part.seconds);
+  const interrupted = parts.some((part) => part.interrupted);
+  const gap = parts.reduce((longest, part) => (part.gapMillis > longest.gapMillis ? part : longest));
+
+  const hadBacklog = 1000 * (seconds - load.seconds) > backlogMillis(load);
+  const isShort = rate !== null && messages.sent + parts.length < RATE_REACHED * rate * load.seconds;
+  const missedRate = !interrupted && rate !== null && (isShort || hadBacklog);
+  const missedBudget = budgetMillis !== null && (messages.delayMillis?.p99 ?? 0) > budgetMillis;
+  const hasFault = FAULTS.some((fault) => messages[fault] + responses[fault] > 0);
+  const failure = hasFault ? "loss" : missedBudget ? "latency" : missedRate ? "rate" : null;
+
+  return {
+    rate,
+    seconds,
+    messagesPerSecond: messages.received / seconds,
+    megabytesPerSecond: (messages.received * load.sizeBytes) / seconds / 1e6,
+    messages,
+    responses,
+    held: failure === null && !interrupted,
+    failure,
+    interrupted,
+    limitedBy: missedBudget || missedRate || rate === null ? bottleneckOf(load, parts, missedBudget) : null,
+    processCount: parts.length,
+    generatorCpu: highest((part) => part.cpu),
+    generatorPauseMillis: highest((part) => part.pauseMillis),
+    gapMillis: gap.gapMillis,
+    gapAtSeconds: gap.gapAtSeconds,
+    reconnects: parts.flatMap((part) => part.reconnects),
+    timeline: gap.timeline.map((_, at) => ({
+      received: parts.reduce((sum, { timeline }) => sum + timeline[at]!.received, 0),
+      delayMillis: highest(({ timeline }) => timeline[at]!.delayMillis),
+    })),
+  };
+}
+
+/** The deployment is to blame only if it would also have failed with a generator that is always on time. */
+function bottleneckOf(
+  load: Workload,
+  parts: readonly Measurement[],
+  missedBudget: boolean,
+): LoadStep["limitedBy"] {
+  // A process that is never idle also reads late, which cannot be told from a slow deployment.
+  if (parts.some(({ cpu }) => cpu >= CPU_SATURATED)) return "generator";
+  if (parts.some(({ cpu, pausedShare }) => cpu + pausedShare >= CPU_SATURATED)) return "machine";
+
+  // After a pause, the generator catches up in a burst, which can queue for as long as the pause lasted. That
+  // shows in the 99th percentile only if the burst has more than 1% of the messages.
+  const pauseMillis = Math.max(...parts.map((part) => part.pauseMillis));
+  const burstMillis = pauseMillis > 0.01 * 1000 * load.seconds ? pauseMillis : 0;
+  const blockedMillis = Math.max(...parts.map((part) => part.blockedMillis));
+  const transitMillis = percentilesOf(parts.map((part) => part.transitDelays))?.p99 ?? 0;
+  const isSlow = missedBudget
+    ? transitMillis + blockedMillis - burstMillis + TICK_MILLIS > load.budgetMillis!
+    : blockedMillis - burstMillis > (1 - RATE_REACHED) * 1000 * load.seconds ||
+      transitMillis - burstMillis > backlogMillis(load);
+  return isSlow ? "deployment" : "machine";
+}
+
+/** The last messages are always late by the path's latency. A longer delay than this indicates a backlog. */
+function backlogMillis({ seconds }: Workload): number {
+  return 1000 + 0.1 * 1000 * seconds;
+}

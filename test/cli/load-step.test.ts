@@ -1,0 +1,81 @@
+// Who is blamed for a step that fails: the deployment, the generator's CPU, or a busy machine.
+
+import { expect, test } from "bun:test";
+import type { Measurement } from "../../src/cli/load/load-test.ts";
+import type { Workload } from "../../src/cli/load/report.ts";
+import { stepOf } from "../../src/cli/load/step.ts";
+import { Delays } from "../../src/cli/load/tally.ts";
+
+const LOAD: Workload = {
+  sizeBytes: 512,
+  rate: 1000,
+  subjectCount: 1,
+  requestPercent: 0,
+  seconds: 5,
+  budgetMillis: 100,
+  subjectPrefix: "load",
+  inboxPrefix: "_INBOX",
+  timeoutMillis: 5000,
+};
+
+function delays(...millis: readonly number[]): string {
+  const all = new Delays();
+  for (const each of millis) all.record(each);
+  return all.encoded();
+}
+
+/** A process that uses 12% of a core, and whose messages all have the same delay and time in transit. */
+function measured({ sent = 5000, lost = 0, delay = 40, transit = 40, ...more }): Measurement {
+  const none = { sent: 0, received: 0, duplicated: 0, reordered: 0, delays: delays() };
+  return {
+    seconds: 5,
+    interrupted: false,
+    messages: { ...none, sent, received: sent - lost, delays: delays(delay) },
+    responses: none,
+    transitDelays: delays(transit),
+    blockedMillis: 0,
+    cpu: 0.12,
+    pausedShare: 0,
+    pauseMillis: 0,
+    gapMillis: 1,
+    gapAtSeconds: 0,
+    reconnects: [],
+    timeline: [],
+    ...more,
+  };
+}
+
+test.each([
+  ["all is well", {}, null, null],
+  ["a saturated generator keeps up", { cpu: 0.95 }, null, null],
+  ["a message is lost", { lost: 1 }, "loss", null],
+  ["messages are slow in transit", { delay: 300, transit: 300, pauseMillis: 20 }, "latency", "deployment"],
+  ["messages wait for a full window", { delay: 300, blockedMillis: 300 }, "latency", "deployment"],
+  ["the window keeps the rate down", { sent: 3000, blockedMillis: 2000 }, "rate", "deployment"],
+  ["the generator is saturated", { delay: 300, transit: 300, cpu: 0.95 }, "latency", "generator"],
+  ["the generator pauses", { delay: 300, pauseMillis: 300 }, "latency", "machine"],
+  ["a burst after a pause queues", { delay: 600, transit: 300, pauseMillis: 500 }, "latency", "machine"],
+  ["the generator is starved", { delay: 300, transit: 300, pausedShare: 0.8 }, "latency", "machine"],
+  ["an idle generator misses the rate", { sent: 4000, pauseMillis: 1000 }, "rate", "machine"],
+] as const)("%s", (_, figures, failure, limitedBy) => {
+  expect(stepOf(LOAD, [measured(figures)])).toMatchObject({ failure, limitedBy, held: failure === null });
+});
+
+test("an interrupted step neither holds nor misses its rate", () => {
+  const step = stepOf(LOAD, [measured({ sent: 1000, seconds: 1, interrupted: true })]);
+  expect(step).toMatchObject({ held: false, failure: null, limitedBy: null, messagesPerSecond: 1000 });
+});
+
+test("processes add up their messages, and the longest gap counts", () => {
+  const step = stepOf(LOAD, [
+    measured({ sent: 2500 }),
+    measured({ sent: 2500, gapMillis: 9, gapAtSeconds: 2 }),
+  ]);
+  expect(step).toMatchObject({
+    held: true,
+    processCount: 2,
+    messagesPerSecond: 1000,
+    gapMillis: 9,
+    gapAtSeconds: 2,
+  });
+});
