@@ -84,7 +84,7 @@ function conclusionOf({ steps, sweep, problems }: LoadReport): string {
 function sweepConclusionOf(steps: readonly LoadStep[], sweep: SweepResult): string[] {
   const { highestRate, budgetMillis, endedBy } = sweep;
   // Each failure is at a lower rate than the one before it, so the last one marks the limit.
-  const failed = steps.findLast(({ failure }) => failure !== null);
+  const failed = steps.findLast(({ failure, rate }) => failure !== null && rate! > (highestRate ?? 0));
   if (highestRate === null) {
     if (failed === undefined) return [];
     return [...limitOf(failed), "The first rate did not hold. Try a lower --rate, or a higher --p99."];
@@ -220,7 +220,7 @@ function timeCharts({ timeline, seconds }: LoadStep, load: Workload): Chart[] {
     .filter(({ received }) => received > 0)
     .map(({ end, delayMillis }): [number, number] => [end, delayMillis]);
   return [
-    chart("Messages over time", "per second", "received", rates),
+    chart("Messages over time", "msgs/s", "received", rates),
     ...(delays.length === 0 ? [] : [chart("One-way latency over time", "ms", "maximum", delays)]),
   ];
 }
