@@ -308,6 +308,13 @@ function leafOfBinary({ command, compresses, warnings }: MachineCase): void {
     await isthmus.logged(/Reloaded configuration: no changes/, 20_000);
   });
 
+  test("runs a load test, for which it starts itself", () => {
+    const at = `127.0.0.1:${ports.client}`;
+    const flags = ["--from", at, "--to", at, "--rate", "1", "--duration", "100ms"];
+    const { stdout, stderr } = Bun.spawnSync(command([binary, "bench", ...flags]), { cwd: elsewhere });
+    expect(`${stdout}${stderr}`).toContain("OK: each message arrived once and in order.");
+  });
+
   const ask = (path: string) => fetch(`http://127.0.0.1:${ports.monitor}/${path}`);
 
   test("is healthy, and its leaf node connection is compressed", async () => {

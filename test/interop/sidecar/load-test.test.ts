@@ -191,6 +191,20 @@ describeWith("isthmus bench with the logins of the nats command", ["2.15"], () =
     expect(await outcome(config, flags)).toMatch(/TLS with .* failed .* check --tlsca/);
   });
 
+  test.each(["from", "to"])("the TLS options of --%s do not apply to the other end", async (end) => {
+    const listen = `127.0.0.1:${freePort()}`;
+    const tls = { ...authority.tls("server"), verify: true, handshake_first: true };
+    const secure = await world.run("secure", "2.15", { tls, leafnodes: { listen } });
+    const plain = await world.run("plain", "2.15", { leafnodes: { remotes: [{ url: `nats://${listen}` }] } });
+    const { cert_file, key_file } = tls as JsonObject;
+    const options = { tlsca: authority.certificate, tlscert: cert_file, tlskey: key_file, tlsfirst: true };
+    const run = await bench(
+      ...["--from", plain.clientUrl, "--to", plain.clientUrl, `--${end}`, secure.clientUrl, "--rate", "1"],
+      ...Object.entries(options).map(([name, value]) => `--${end}-${name}=${value}`),
+    );
+    expect(run.code, run.error).toBe(0);
+  });
+
   test("logs in with a token over WebSocket", async () => {
     const listen = `127.0.0.1:${freePort()}`;
     const config = { authorization: { token: "t0ken" }, websocket: { listen, no_tls: true } };

@@ -1,0 +1,235 @@
+// `isthmus bench` as a command: its sweep and reports, stalls and failovers, and how its processes end.
+
+import { expect, setDefaultTimeout, test } from "bun:test";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { connect } from "@nats-io/transport-node";
+import manifest from "../../../package.json";
+import type { LoadReport } from "../../../src/cli/load/report.ts";
+import { Authority } from "../../lab/certificates.ts";
+import { ISTHMUS_COMMAND, type Member } from "../../lab/member.ts";
+import { freePort } from "../../lab/ports.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
+import { describeWith, useWorld } from "../../lab/topology/sides.ts";
+import { until } from "../../lab/wait.ts";
+
+setDefaultTimeout(60_000);
+guardProcesses();
+
+const BENCH = [...ISTHMUS_COMMAND, "bench"];
+
+/** Starts the command in a process group of its own, as a shell does. `flags` are separated by spaces. */
+function start(flags: string, command: readonly string[] = BENCH) {
+  const child = Bun.spawn([...command, ...flags.split(" ")], {
+    cwd: REPO_ROOT,
+    stderr: "pipe",
+    detached: true,
+  });
+  // The generator's processes inherit standard error, so it closes only when they have all ended.
+  const ended = Promise.all([child.stdout.text(), child.stderr.text(), child.exited]).then(
+    ([text, error, code]) => ({ text, error, code, report: () => JSON.parse(text) as LoadReport }),
+  );
+  return { pid: child.pid, ended };
+}
+
+const endsAt = ({ clientUrl }: Member): string => `--from ${clientUrl} --to ${clientUrl}`;
+
+/** Subscribes to the load. `flows` waits for 20 further messages, and `count` returns how many arrived. */
+async function witnessAt({ clientUrl }: Member) {
+  const connection = await connect({ servers: clientUrl, reconnect: false });
+  let count = 0;
+  connection.subscribe("isthmus.bench.>", { callback: (_, { data }) => void (data.length > 0 && count++) });
+  await connection.flush();
+  const flows = (from = count) => until("the load flows", () => count >= from + 20);
+  return { flows, count: () => connection.flush().then(() => count) };
+}
+
+function childrenOf(pid: number): { pid: number; args: string }[] {
+  const lines = `${Bun.spawnSync(["ps", "-A", "-ww", "-o", "ppid=,pid=,args="]).stdout}`.split("\n");
+  return lines
+    .map((line) => line.trim().split(/\s+/))
+    .filter(([parent]) => Number(parent) === pid)
+    .map(([, own, ...args]) => ({ pid: Number(own), args: args.join(" ") }));
+}
+
+describeWith("isthmus bench", ["isthmus", "2.15"], () => {
+  const world = useWorld("each");
+  const pageOf = (name: string): string => join(world.dir, `${name}.html`);
+
+  test("a sweep with two processes counts what a subscriber counts, and plots its steps", async () => {
+    const server = await world.run("server", "2.15", {});
+    const witness = await witnessAt(server);
+    const page = pageOf("sweep");
+    const sweep = "--sweep --rate 100 --max-rate 200 --duration 1 --p99 30s --processes 2";
+    const { report, error } = await start(`${endsAt(server)} ${sweep} --json --html ${page}`).ended;
+    const { steps, date } = report();
+    const end = { url: server.clientUrl, name: "server", version: expect.stringMatching(/^2\.15\./) };
+    expect(report()).toMatchObject({ version: manifest.version, from: end, to: end });
+    expect(Math.abs(Date.now() - Date.parse(date))).toBeLessThan(120_000);
+    expect(steps[0]).toMatchObject({ rate: 100, processCount: 2 });
+    expect(steps[0]!.messages.sent).toBeLessThanOrEqual(100);
+    expect(steps.reduce((sum, { messages }) => sum + messages.received, 0)).toBe(await witness.count());
+    // A busy machine can spoil a step, but that is never the deployment's fault.
+    expect(report().sweep!.endedBy).toBeOneOf(["max-rate", "generator"]);
+    expect(error).toContain("100 messages/s: p99");
+    expect(readFileSync(page, "utf8")).toContain("<svg");
+    expect(readFileSync(page, "utf8")).not.toContain("<script");
+  });
+
+  test("a sweep ends at the first loss, and at its time limit", async () => {
+    const users = [{ user: "a", password: "b", permissions: { subscribe: { deny: "lossy.*.1" } } }];
+    const server = await world.run("server", "2.15", { authorization: { users } });
+    const sweep = `${endsAt(server)} --user a --password b --sweep --rate 10 --duration 1 --p99 30s --json`;
+    const [lossy, brief] = await Promise.all([
+      start(`${sweep} --subject lossy --timeout 2`).ended,
+      start(`${sweep} --max-duration 2`).ended,
+    ]);
+    expect(lossy.report()).toMatchObject({
+      sweep: { highestRate: null, endedBy: "loss" },
+      steps: [{ held: false }],
+    });
+    expect(lossy.code).toBe(1);
+    expect(brief.report().sweep!.endedBy).toBe("max-duration");
+  });
+
+  test("it reports the CPU and memory of both kinds of server, and outlasts one that stops", async () => {
+    const [server, box, other] = await Promise.all([
+      world.run("server", "2.15", {}),
+      world.run("box", "isthmus", {}),
+      world.run("other", "2.15", {}),
+    ]);
+    const witness = await witnessAt(box);
+    const monitors = `--monitor ${server.monitorUrl},${box.monitorUrl}/varz --monitor ${other.monitorUrl}`;
+    const run = start(`${endsAt(box)} --duration 4 ${monitors} --json`);
+    await witness.flows();
+    await other.stop();
+    const { servers, messages } = (await run.ended).report().steps[0]!;
+    expect(servers).toMatchObject([
+      { name: "server", version: expect.stringMatching(/^nats-server 2\.15\./), cpu: expect.any(Number) },
+      { name: "box", version: `isthmus ${manifest.version}` },
+      { name: "other" },
+    ]);
+    expect(servers[0]!.memoryBytes).toBeGreaterThan(1 << 20);
+    expect(servers[1]!.cpuMicrosPerMessage).toBeGreaterThan(0);
+    expect(servers[2]!.missedSamples).toBeGreaterThan(0);
+    expect(messages.lost).toBe(0);
+  });
+
+  test("a stall of the server delays the messages that were due meanwhile, and is the gap", async () => {
+    const server = await world.run("server", "2.15", {});
+    // 17 messages of this size fill the window. They are less than a tenth of all messages.
+    const run = start(`${endsAt(server)} --rate 60 --size 1000000 --requests 0 --duration 4 --json`);
+    await until("the load flows", async () => {
+      const varz = (await (await fetch(`${server.monitorUrl}/varz`)).json()) as { out_bytes: number };
+      return varz.out_bytes > 5e6;
+    });
+    server.process.signal("SIGSTOP");
+    await Bun.sleep(1500);
+    server.process.signal("SIGCONT");
+    const { messages, gapMillis } = (await run.ended).report().steps[0]!;
+    expect(gapMillis).toBeGreaterThan(1000);
+    expect(messages.delayMillis!.p90).toBeGreaterThan(500);
+    expect(messages.lost).toBe(0);
+  });
+
+  test("a pause of the generator counts as latency, but not against the deployment", async () => {
+    const server = await world.run("server", "2.15", {});
+    const witness = await witnessAt(server);
+    const run = start(`${endsAt(server)} --rate 200 --duration 4 --p99 500ms --json`);
+    await witness.flows();
+    const { pid } = childrenOf(run.pid)[0]!;
+    process.kill(pid, "SIGSTOP");
+    await Bun.sleep(1500);
+    process.kill(pid, "SIGCONT");
+    const step = (await run.ended).report().steps[0]!;
+    expect(step).toMatchObject({ failure: "latency", limitedBy: "machine" });
+    expect(step.messages.delayMillis!.p90).toBeGreaterThan(500);
+    expect(step.generatorPauseMillis).toBeGreaterThan(1000);
+  });
+
+  test("with a list of servers, it reconnects to the next one, and says so", async () => {
+    const [first, second] = await Promise.all([
+      world.run("first", "isthmus", {}),
+      world.run("second", "isthmus", {}),
+    ]);
+    const [before, after] = [await witnessAt(first), await witnessAt(second)];
+    const list = `${first.clientUrl},${second.clientUrl}`;
+    const run = start(`--from ${list} --to ${list} --rate 200 --duration 1m --json`);
+    await before.flows();
+    first.process.signal("SIGKILL");
+    await after.flows();
+    await after.flows();
+    process.kill(run.pid, "SIGINT");
+    expect((await run.ended).report().steps[0]!.reconnects).toMatchObject([
+      { end: "from", server: "second" },
+      { end: "to", server: "second" },
+    ]);
+  });
+
+  test.each([
+    ["isthmus bench", BENCH],
+    ["bun run bench", [process.execPath, "run", "bench"]],
+  ])("Ctrl-C ends %s with a report, in which messages in flight are not lost", async (name, command) => {
+    const server = await world.run("server", "2.15", {});
+    const witness = await witnessAt(server);
+    const page = pageOf(name.replaceAll(" ", "-"));
+    const run = start(`${endsAt(server)} --sweep --duration 1m --p99 60s --json --html ${page}`, command);
+    await witness.flows();
+    server.process.signal("SIGSTOP");
+    await Bun.sleep(200);
+    process.kill(-run.pid, "SIGINT");
+    const { report, code } = await run.ended.finally(() => server.process.signal("SIGCONT"));
+    expect(report()).toMatchObject({
+      sweep: { highestRate: null, endedBy: "interrupt" },
+      steps: [{ interrupted: true, messages: { lost: 0 }, responses: { lost: 0 } }],
+    });
+    expect(readFileSync(page, "utf8")).toContain(server.clientUrl);
+    expect(code).toBe(130);
+  });
+
+  test("its processes get no login in their arguments, and end when it is killed", async () => {
+    const server = await world.run("server", "2.15", {});
+    const witness = await witnessAt(server);
+    const run = start(`${endsAt(server)} --user a --password s3cret --duration 5m --processes 2`);
+    await witness.flows();
+    const children = childrenOf(run.pid);
+    process.kill(run.pid, "SIGKILL");
+    await run.ended;
+    expect(children.map(({ args }) => args.includes("s3cret"))).toEqual([false, false]);
+  });
+
+  test("bad input is named before any load starts", async () => {
+    const server = await world.run("server", "2.15", {});
+    const witness = await witnessAt(server);
+    const [closed, ca] = [`127.0.0.1:${freePort()}`, new Authority(world.dir, "bench").certificate];
+    const tls = server.clientUrl.replace("nats:", "tls:");
+    for (const [flags, message] of [
+      [`--monitor http://u:s3cret@${closed}`, `cannot read http://${closed}/varz`],
+      [`--monitor ${server.monitorUrl}/nothing`, "/nothing/varz (status 404)"],
+      [`--to ${server.clientUrl},${closed}`, `cannot connect to nats://${closed}`],
+      [
+        `--to ${server.clientUrl},nats://u:s3cret@${server.clientUrl.slice(7)}`,
+        "same scheme and credentials",
+      ],
+      [`--html ${world.dir}/missing/report.html`, "cannot write"],
+      [`--html ${world.dir}`, "it is a directory"],
+      [
+        `--tlsca ${ca}`,
+        "does not offer TLS; to use TLS only for the other server, write its options as in --to-tlsca",
+      ],
+      [`--to ${tls}`, `${tls} does not offer TLS`],
+      ["--size 2000000", "--size must be between 16 and 1048576"],
+      ["--max-rate 5", "add --sweep"],
+      ["--sweep --rate max", "a sweep begins at --rate"],
+      ["--sweep --duration 5m", "must be less than --max-duration"],
+      ["--p99 1ms", "--p99 must be at least 5ms"],
+    ] as const) {
+      const { error, code } = await start(`${endsAt(server)} ${flags}`).ended;
+      expect(error).toContain(message);
+      expect(error).not.toContain("s3cret");
+      expect(code).toBe(2);
+    }
+    expect(await witness.count()).toBe(0);
+  });
+});
