@@ -119,6 +119,19 @@ async function operateBoxes(stage: Stage, tutorial: string): Promise<void> {
   await stage.follow(block("sh run at=gw-1.east,gw-2.east", STATUS));
 }
 
+/** Follows the guide to load tests, with both boxes of the tutorial and their rules. */
+async function testLoad(stage: Stage): Promise<void> {
+  const allow = `sed -i 's/^\\( *- \\)greet$/&\\n\\1"isthmus.bench.>"/' appliance.yaml`;
+  await stage.follow(block("sh run at=gw-1.east,gw-2.east", `${allow}\nisthmus reload`));
+  // This address stands in for the port that the reader forwards with ssh.
+  const forwarded = stage.address("gw-1.east.example.com:8222").replace(/.*:/, "127.0.0.1:");
+  const said = await stage.follow(
+    readPage("docs/how-to/load-test.md").replaceAll("127.0.0.1:8222", forwarded),
+  );
+  expect(said).toMatch(/^gw-1 \(isthmus [\d.]+\) +\d+%/m);
+  await stage.follow(block("sh run", "grep -q '<svg' capacity.html"));
+}
+
 const why = whyNoPages();
 describeUnless(why, "every command does what the page says:", () => {
   let stage: Stage;
@@ -164,6 +177,7 @@ describeUnless(why, "every command does what the page says:", () => {
     );
     await stage.follow(block("sh start", `${atBox("gw-1")} reply local 'over the route'`));
     await run(`${atBox("gw-2")} request local ''`, "over the route");
+    await testLoad(stage);
 
     // The second box alone serves the edge server, with the same accounts and rules.
     await stage.stop("gw-1.east");
@@ -224,7 +238,6 @@ describeUnless(why, "every command does what the page says:", () => {
     const connected = `curl -s http://127.0.0.1:8221/gatewayz | grep -c '"state": "connected"'`;
     await stage.follow(block(`sh run at=${SIDECARS}`, `test $(${connected}) = 3`));
     await stage.follow(NO_PROBLEMS);
-    await stage.follow(readPage("docs/how-to/load-test.md"));
     // The standby applies the same rules.
     await stage.follow(block("sh start", "nats -s nats-1.west.example.com:4222 reply internal.west ''"));
     await stage.stop("gw-1.east");
