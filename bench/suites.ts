@@ -1,12 +1,12 @@
 // All suites by name, and a run of some of them.
 
+import { run as box } from "./box/box.ts";
 import { run as capacity } from "./capacity/capacity.ts";
 import { run as forward } from "./forward/forward.ts";
 import { ifInterrupted, reportSoFar } from "./lib/interruption.ts";
 import { busyCores, machineNotes } from "./lib/machine.ts";
 import { endedBy, leaveOutIf, type Report, type SuiteOptions, type WholeReport } from "./lib/report.ts";
 import { isthmus, natsServer, whyNoNats } from "./lib/systems.ts";
-import { run as logins } from "./logins/logins.ts";
 import { run as network } from "./network/network.ts";
 import { run as scale } from "./scale/scale.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
@@ -18,6 +18,7 @@ type Suite = readonly [run: (options: SuiteOptions) => Promise<Report>, summary:
 
 export const SUITES: Readonly<Record<string, Suite>> = {
   transition: [transition, "accounts that switch to interest-only, with and without live traffic"],
+  box: [box, "a gateway box with edge servers, clients and TLS, alone and in a cluster of three"],
   sidecar: [sidecar, "the whole path between two clusters, as it is deployed"],
   tunnel: [tunnel, "a super-cluster with and without tunnels: congested link, outages, cost; needs root"],
   throughput: [throughput, "tunnels on a fast link, beside gateways, leaf nodes and a relay; needs root"],
@@ -25,11 +26,10 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   network: [network, "loss, a large buffer and outages of a packet network; needs root"],
   capacity: [capacity, "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions"],
   scale: [scale, "each process's share of the work with 1, 2 and 4 pairs of sidecars, and 1 and 3 boxes"],
-  logins: [logins, "logins with a password or a JWT, per second of CPU time"],
 };
 
 /** The suites of the default run, in its order. Each answers one question. */
-export const DEFAULT_SUITES = ["transition", "sidecar", "tunnel"];
+export const DEFAULT_SUITES = ["transition", "box", "sidecar", "tunnel"];
 
 /** The suites that can measure Isthmus without a nats-server. */
 const STANDALONE_SUITES = ["transition", "forward"];

@@ -1,12 +1,13 @@
 // A NATS client that does no more than the load needs. A client library costs more for a message than the
 // servers that are measured, and would take their cores.
 
-import type { Socket } from "bun";
+import type { Socket, SocketHandler } from "bun";
 import { PASSWORD } from "./regions.ts";
 
 /** `bytes[from, to)` are headers and payload, valid only during the call. `reply` is "" if there is none. */
 export type Handler = (subject: string, reply: string, bytes: Buffer, from: number, to: number) => void;
 
+const HOST = "127.0.0.1";
 const LF = 0x0a;
 const CRLF_BYTES = 2;
 
@@ -16,34 +17,52 @@ export class Connection {
   #socket!: Socket;
   readonly #handlers = new Map<string, Handler>();
   #nextSid = 1;
-  #egress = Buffer.allocUnsafe(1 << 20);
+  readonly #pings: (() => void)[] = [];
+  #egress = Buffer.allocUnsafe(1 << 14);
   #egressFrom = 0;
   #egressTo = 0;
   /** The start of a message whose rest has not arrived. */
-  readonly #ingress = Buffer.allocUnsafe(4 << 20);
+  #ingress = Buffer.allocUnsafe(0);
   #ingressBytes = 0;
 
-  /** `afterRead` is called when the handlers have seen all messages of one read. */
-  static async open(port: number, user: string, afterRead: () => void): Promise<Connection> {
+  /** `afterRead` is called when the handlers have seen all messages of one read; by default, the connection
+   *  is flushed then. With `caFile`, the connection has TLS. */
+  static async open(
+    port: number,
+    user: string,
+    afterRead?: () => void,
+    caFile?: string,
+  ): Promise<Connection> {
     const connection = new Connection();
-    connection.#socket = await Bun.connect({
-      hostname: "127.0.0.1",
-      port,
-      socket: {
-        data(_, chunk) {
-          connection.#read(chunk);
-          afterRead();
-        },
-        drain: () => connection.flush(),
-        close() {
-          connection.failure ??= `the cluster closed the connection of ${user}`;
-        },
+    const handlers: SocketHandler = {
+      data(_, chunk) {
+        connection.#read(chunk);
+        if (afterRead === undefined) connection.flush();
+        else afterRead();
       },
-    });
+      drain: () => connection.flush(),
+      close() {
+        connection.failure ??= `the cluster closed the connection of ${user}`;
+      },
+    };
+    connection.#socket = await (caFile === undefined
+      ? Bun.connect({ hostname: HOST, port, socket: handlers })
+      : dialTls(port, caFile, handlers));
     connection.#socket.setNoDelay(true);
     const login = { user, pass: PASSWORD, verbose: false, headers: true, protocol: 1 };
     connection.write(`CONNECT ${JSON.stringify(login)}\r\n`);
     return connection;
+  }
+
+  /** Resolves when the server has processed everything that was written so far. */
+  ping(): Promise<void> {
+    this.write("PING\r\n");
+    this.flush();
+    return new Promise((resolve) => this.#pings.push(resolve));
+  }
+
+  close(): void {
+    this.#socket.end();
   }
 
   /** `subject` may be followed by a space and a queue group. Returns the sid. */
@@ -85,9 +104,11 @@ export class Connection {
 
   #read(chunk: Buffer): void {
     let bytes = chunk;
+    const needed = this.#ingressBytes + chunk.length;
+    if (needed > this.#ingress.length) this.#ingress = Buffer.concat([this.#ingress], 2 * needed);
     if (this.#ingressBytes > 0) {
       this.#ingress.set(chunk, this.#ingressBytes);
-      bytes = this.#ingress.subarray(0, this.#ingressBytes + chunk.length);
+      bytes = this.#ingress.subarray(0, needed);
     }
     const parsedBytes = this.#parse(bytes);
     this.#ingress.set(bytes.subarray(parsedBytes));
@@ -110,8 +131,27 @@ export class Connection {
         continue;
       }
       if (verb === "PING") this.write("PONG\r\n");
+      if (verb === "PONG") this.#pings.shift()?.();
       if (verb === "-ERR") this.failure ??= `the cluster says ${words.join(" ")}`;
       at = from;
     }
   }
+}
+
+/** Starts TLS after the server's INFO, and resolves after the handshake. */
+function dialTls(port: number, caFile: string, handlers: SocketHandler): Promise<Socket> {
+  return new Promise((resolve, reject) => {
+    let isUpgraded = false;
+    const handshake: SocketHandler["handshake"] = (socket, isDone, error) =>
+      isDone ? resolve(socket) : reject(error);
+    const data = (plain: Socket, chunk: Buffer): void => {
+      if (isUpgraded || chunk.at(-1) !== LF) return;
+      isUpgraded = true;
+      const tls = { ca: Bun.file(caFile), serverName: "localhost" };
+      plain.upgradeTLS({ tls, socket: { ...handlers, handshake } });
+    };
+    const close = (): void =>
+      reject(new Error(`port ${port} closed the connection before the TLS handshake`));
+    Bun.connect({ hostname: HOST, port, socket: { data, close } }).catch(reject);
+  });
 }
