@@ -25,7 +25,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   forward: [forward, "one hop between a gateway and clients or leaf nodes"],
   network: [network, "loss, a large buffer and outages of a packet network; needs root"],
   capacity: [capacity, "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions"],
-  scale: [scale, "each process's share of the work with 1, 2 and 4 pairs of sidecars, and 1 and 3 boxes"],
+  scale: [scale, "each process's share of the work with 1, 2 and 4 pairs of sidecars"],
 };
 
 /** The suites of the default run, in its order. Each answers one question. */

@@ -20,7 +20,7 @@ const HEAD = ["process", "forwarded", "% of messages", "% of CPU", "CPU µs/msg"
 const LEGEND = `Medians [and ranges] of the rounds. ${ACCOUNTS.length} accounts send equally many
 messages of 1 KiB, at the maximum rate and with TLS.
 forwarded: what the process sent in all rounds, including a few probes.
-% of messages: of all that crossed. A message that passes through two boxes counts for both.
+% of messages: of all that crossed.
 % of CPU: of all Isthmus processes in its region. CPU µs/msg: its CPU time ÷ all messages that crossed.`;
 
 interface Work {
