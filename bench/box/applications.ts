@@ -10,7 +10,7 @@ const ALL_EDGES = 2 ** EDGE_COUNT - 1;
 const REGION = 1 << EDGE_COUNT;
 const REQUESTER = REGION << 1;
 
-/** The edges that subscribe to each subject of the divided feed. Each edge has another half of the subjects. */
+/** The edges that subscribe to each subject of the divided feed. No two edges have the same half. */
 const SUBSCRIBERS = Array.from({ length: 32 }, (_, subject) => {
   let edges = 0;
   for (let edge = 0; edge < EDGE_COUNT; edge++) if ((subject + edge) % 32 < 16) edges |= 1 << edge;

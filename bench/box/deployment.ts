@@ -8,7 +8,7 @@
 import { join } from "node:path";
 import { Authority } from "../../test/lab/certificates.ts";
 import type { JsonObject, Member } from "../../test/lab/member.ts";
-import type { Address, Network } from "../../test/lab/network.ts";
+import { type Address, type Network, openNetwork } from "../../test/lab/network.ts";
 import { freePorts, loopback, type Ports } from "../../test/lab/ports.ts";
 import type { World } from "../../test/lab/topology/world.ts";
 import { NATS_LINE, natsServer, type System } from "../lib/systems.ts";
@@ -19,6 +19,8 @@ export interface Deployment {
   readonly boxes: readonly Member[];
   readonly entries: Entries;
 }
+
+export const ROUND_TRIP_MILLIS = 40;
 
 const PINGS = { ping_interval: "2s" };
 const SHARED = {
@@ -32,6 +34,14 @@ const COMPRESSION = { compression: "s2_fast" };
 export function tunedNatsServer(): System {
   const system = natsServer();
   return { ...system, command: ["env", "GOMAXPROCS=1", ...system.command] };
+}
+
+/** A deployment pauses while the others have their turn. TCP must not begin each round with a slow start. */
+export async function openWan(): Promise<Network> {
+  const network = await openNetwork(ROUND_TRIP_MILLIS);
+  const keepWindow = "echo 0 >/proc/sys/net/ipv4/tcp_slow_start_after_idle";
+  if (network.kind === "delay line") Bun.spawnSync([...network.enter, "sh", "-c", keepWindow]);
+  return network;
 }
 
 /** Starts the servers in `world`, with `system` as the boxes. Does not wait for their connections. */

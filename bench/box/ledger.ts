@@ -54,7 +54,7 @@ export class Ledger {
     if (message.receivers === 0) this.#underWay.delete(id);
   }
 
-  /** Waits for the messages under way, and returns the latencies since the last call. Throws after a fault. */
+  /** Waits for all messages, and returns the latencies since the last call. Throws after a fault. */
   async settle(): Promise<Packed> {
     this.#lastMillis = performance.now();
     while (this.#underWay.size > 0 && performance.now() - this.#lastMillis < PATIENCE_MILLIS)

@@ -15,7 +15,7 @@ import type { Load, Order, Round } from "./loads.ts";
 
 const QUICK = { rounds: "3", seconds: "0.8" };
 const FULL = { rounds: "5", seconds: "3" };
-export const QUICK_WARM_UP_MILLIS = 2_000;
+const QUICK_WARM_UP_MILLIS = 2_000;
 
 /** One system with its own deployment and applications. */
 export interface Side extends Deployment {

@@ -34,7 +34,7 @@ export class Connection {
     caFile?: string,
   ): Promise<Connection> {
     const connection = new Connection();
-    const handlers: SocketHandler = {
+    const handlers: SocketHandler<undefined> = {
       data(_, chunk) {
         connection.#read(chunk);
         if (afterRead === undefined) connection.flush();
@@ -139,10 +139,10 @@ export class Connection {
 }
 
 /** Starts TLS after the server's INFO, and resolves after the handshake. */
-function dialTls(port: number, caFile: string, handlers: SocketHandler): Promise<Socket> {
+function dialTls(port: number, caFile: string, handlers: SocketHandler<undefined>): Promise<Socket> {
   return new Promise((resolve, reject) => {
     let isUpgraded = false;
-    const handshake: SocketHandler["handshake"] = (socket, isDone, error) =>
+    const handshake: SocketHandler<undefined>["handshake"] = (socket, isDone, error) =>
       isDone ? resolve(socket) : reject(error);
     const data = (plain: Socket, chunk: Buffer): void => {
       if (isUpgraded || chunk.at(-1) !== LF) return;
