@@ -1,6 +1,7 @@
 // What does a box carry? Measures a gateway box as people deploy it, against a nats-server in its place.
 
 import { whyNoCertificates } from "../../test/lab/certificates.ts";
+import { ifInterrupted } from "../lib/interruption.ts";
 import { progress } from "../lib/progress.ts";
 import { leaveOutIf, type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { isthmus, withJitLog } from "../lib/systems.ts";
@@ -25,6 +26,7 @@ export async function run(options: SuiteOptions): Promise<Report> {
   );
   const [results, failures]: [BoxResult[], string[]] = [[], []];
   const report = (): Report => reportOf(results, failures, options);
+  ifInterrupted(report);
   for (const [boxCount, chosen] of Map.groupBy(selected(cases, options.only), (each) => each.boxCount)) {
     const { layout } = chosen[0]!;
     progress(`box: ${layout}: starting the servers`);

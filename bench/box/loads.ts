@@ -21,30 +21,48 @@ export interface Load {
     | "streamInfo";
   readonly unit: "message" | "request" | "login";
   readonly perSecond: number;
+  /** The JIT compiler optimizes a function after a number of calls, so a slow load warms up faster. */
+  readonly warmUpPerSecond: number;
   /** This many are due at the same time. */
   readonly burst: number;
 }
 
+const BURSTS = { burst: 100 };
+
 export const LOADS: readonly Load[] = [
-  load(`A feed of 300 messages per second to ${EDGE_COUNT} edges`, "feed", "message", 300),
+  load(`A feed of 300 messages per second to ${EDGE_COUNT} edges`, "feed", "message", 300, {
+    warmUpPerSecond: 900,
+  }),
   load(
     `A feed of 20 bursts of 100 messages per second to ${EDGE_COUNT} edges`,
     "feed",
     "message",
     2_000,
-    100,
+    BURSTS,
   ),
-  load("The same bursts, with a different half for each edge", "dividedFeed", "message", 2_000, 100),
+  load("The same bursts, with a different half for each edge", "dividedFeed", "message", 2_000, BURSTS),
   load("Edges send 5,000 messages per second", "edgeMessage", "message", 5_000),
   load("Edges send 2,000 requests per second", "edgeRequest", "request", 2_000),
   load("Clients send 2,000 requests per second", "clientRequest", "request", 2_000),
-  load("Edges send 500 requests per second, each with its own inbox", "requestWithOwnInbox", "request", 500),
-  load("60 clients log in per second, with TLS and a password", "login", "login", 60),
-  load("Clients send 300 JetStream API requests per second", "streamInfo", "request", 300),
+  load("Edges send 500 requests per second, each with its own inbox", "requestWithOwnInbox", "request", 500, {
+    warmUpPerSecond: 2_000,
+  }),
+  load("60 clients log in per second, with TLS and a password", "login", "login", 60, {
+    warmUpPerSecond: 180,
+  }),
+  load("Clients send 300 JetStream API requests per second", "streamInfo", "request", 300, {
+    warmUpPerSecond: 3_000,
+  }),
 ];
 
-function load(name: string, action: Load["action"], unit: Load["unit"], perSecond: number, burst = 1): Load {
-  return { name, action, unit, perSecond, burst };
+function load(
+  name: string,
+  action: Load["action"],
+  unit: Load["unit"],
+  perSecond: number,
+  more: Partial<Load> = {},
+): Load {
+  return { name, action, unit, perSecond, warmUpPerSecond: perSecond, burst: 1, ...more };
 }
 
 /** The client ports of a deployment, and the authority that has signed the boxes' certificate. */

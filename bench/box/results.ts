@@ -46,9 +46,9 @@ export function reportOf(results: readonly BoxResult[], failures: string[], opti
       ? []
       : [[`${SWEEP_NAME}:`, ...sweeps.map((one) => `- ${sweepText(one)}`)].join("\n")]),
   ]);
-  const answer = answerOf(results[0]!, options.quick);
+  const answer = answerOf(results[0]!);
   return {
-    text: [answer.setup, ...parts, [LEGEND, ...caveats(results[0]!, options.quick)].join("\n")].join("\n\n"),
+    text: [answer.setup, ...parts, [LEGEND, ...caveats(results[0]!)].join("\n")].join("\n\n"),
     figures: results,
     answer,
     series: results.flatMap(seriesOf),
@@ -59,7 +59,7 @@ export function reportOf(results: readonly BoxResult[], failures: string[], opti
   };
 }
 
-function answerOf(result: BoxResult, isQuick: boolean): AnsweredQuestion {
+function answerOf(result: BoxResult): AnsweredQuestion {
   const { layout, loads, sweeps } = result;
   const rows = loads.map(cpuRow);
   const last = loads.at(-1)?.figures;
@@ -71,14 +71,14 @@ function answerOf(result: BoxResult, isQuick: boolean): AnsweredQuestion {
     "on every connection and S2 compression to the edges. The region and the edges are each a round trip of " +
     `${ROUND_TRIP_MILLIS} ms away, and messages are JSON of ${PAYLOAD_BYTES} bytes. The baseline is a ` +
     "nats-server in the box's place, with GOMAXPROCS=1, which lowers its CPU time.";
-  const notes = [...sweeps.slice(0, 2).map(sweepText), ...caveats(result, isQuick)];
+  const notes = [...sweeps.slice(0, 2).map(sweepText), ...caveats(result)];
   return { question: "What does a box carry?", setup, rows, notes };
 }
 
 function cpuRow({ load, figures }: LoadResult): Ratio {
   const [nats, ours] = [figures[0]!.cpuMicros, figures[1]!.cpuMicros];
-  const [unit, ratios] = [`µs of CPU per ${load.unit}`, pairedRatio(nats, ours)];
-  const row = ratioOf(load.name, unit, "lower", spread(nats).median, spread(ours).median);
+  const [name, ratios] = [`${load.name}: CPU time per ${load.unit}`, pairedRatio(nats, ours)];
+  const row = ratioOf(name, "µs", "lower", spread(nats).median, spread(ours).median);
   return { ...row, ratio: ratios.median, ratios };
 }
 
@@ -96,8 +96,8 @@ function loadRows({ load, figures }: LoadResult): string[][] {
 
 /** Two rates have a ratio only if a box's CPU limited one of them. */
 function sweepRow(nats: Sweep, ours: Sweep): Ratio {
-  const row = ratioOf(SWEEP_NAME, "messages per second", "higher", nats.highestRate, ours.highestRate);
-  return isSaturated(nats) || isSaturated(ours) ? row : { ...row, ratio: null };
+  const row = ratioOf(SWEEP_NAME, "/s", "higher", nats.highestRate, ours.highestRate);
+  return isSaturated(nats) || isSaturated(ours) ? row : { ...row, ratio: null, isLimitedByMachine: true };
 }
 
 function isSaturated({ peakCores }: Sweep): boolean {
@@ -114,11 +114,8 @@ function sweepText(sweep: Sweep): string {
   );
 }
 
-function caveats({ network }: BoxResult, isQuick: boolean): string[] {
-  return [
-    ...(network === "proxy" ? ["Without root, a proxy adds the delay, so TCP itself does not see it."] : []),
-    ...(isQuick ? ["The warm-up is short, so Isthmus's CPU time includes work of its JIT compiler."] : []),
-  ];
+function caveats({ network }: BoxResult): string[] {
+  return network === "proxy" ? ["Without root, a proxy adds the delay, so TCP itself does not see it."] : [];
 }
 
 function seriesOf({ layout, sweeps }: BoxResult) {

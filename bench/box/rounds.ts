@@ -15,7 +15,6 @@ import type { Load, Order, Round } from "./loads.ts";
 
 const QUICK = { rounds: "3", seconds: "0.8" };
 const FULL = { rounds: "5", seconds: "3" };
-const QUICK_WARM_UP_MILLIS = 2_000;
 
 /** One system with its own deployment and applications. */
 export interface Side extends Deployment {
@@ -64,12 +63,11 @@ export async function measure(
   const count = positive("--rounds", options.rounds ?? defaults.rounds);
   const millis = 1_000 * positive("--seconds", options.seconds ?? defaults.seconds);
   const warmUpMillis = warmUpMillisOf(options);
+  const faster = { ...load, perSecond: load.warmUpPerSecond };
   let warmed: WarmUp | null = null;
-  if (options.quick) {
-    const order = { load, millis: Math.min(warmUpMillis, QUICK_WARM_UP_MILLIS) };
-    await askAll(sides, () => order);
-  } else {
-    const round = (side: Side) => jitShareOf(side.boxes, () => ask(side, { load, millis }));
+  if (options.quick) await askAll(sides, () => ({ load: faster, millis: warmUpMillis }));
+  else {
+    const round = (side: Side) => jitShareOf(side.boxes, () => ask(side, { load: faster, millis }));
     warmed = await warmUp(sides, warmUpMillis, round);
   }
   const samples = new Map(sides.map((side) => [side, [] as Sample[]]));

@@ -3,6 +3,7 @@
 import type { LoadReport, SweepResult } from "../../src/cli/load/report.ts";
 import type { Network } from "../../test/lab/network.ts";
 import { loopback } from "../../test/lab/ports.ts";
+import { killAtExit } from "../lib/interruption.ts";
 import { busyMicros } from "../lib/machine.ts";
 import { positive, type SuiteOptions } from "../lib/report.ts";
 import { isthmus } from "../lib/systems.ts";
@@ -42,11 +43,9 @@ export async function sweep(side: Side, network: Network, options: SuiteOptions)
   const args = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, `${value}`]);
   const command = [...network.enter, ...isthmus().command, "bench", "--sweep", "--json", ...args];
   const child = Bun.spawn(command, { stderr: "pipe" });
-  const kill = (): void => child.kill();
-  process.once("exit", kill);
+  killAtExit(child);
   using meter = peakMeter(side);
   const [output, errors] = await Promise.all([child.stdout.text(), child.stderr.text(), child.exited]);
-  process.off("exit", kill);
 
   const system = side.system.title;
   if (output === "") throw new Error(`with ${system}, ${errors.trim().split("\n").at(-1)}`);

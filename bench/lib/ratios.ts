@@ -19,6 +19,8 @@ export interface Ratio {
   readonly baseline?: "gateways";
   /** The figures count some of this many messages or calls, as in "50 of 98". */
   readonly outOf?: Both<number>;
+  /** Neither system was the bottleneck, so the figures do not show which one is better. */
+  readonly isLimitedByMachine?: true;
 }
 
 export function ratioOf(

@@ -44,17 +44,19 @@ export function valueText(row: Ratio, system: "nats" | "isthmus"): string {
   return row.unit.startsWith("/") ? figure + row.unit : `${figure} ${row.unit}`;
 }
 
-export function verdictOf({ ratio, ratios, nats, isthmus, better }: Ratio): Verdict {
+export function verdictOf({ ratio, ratios, nats, isthmus, better, isLimitedByMachine }: Ratio): Verdict {
+  if (isLimitedByMachine) return { winner: null, text: "machine is the limit", range: "" };
   if (nats === null || isthmus === null) return { winner: null, text: "not compared", range: "" };
   if (ratio === null && nats === isthmus) return { winner: null, text: "the same", range: "" };
-  if (ratios !== null && ratios.min < 1 / FACTOR_MIN && ratios.max > FACTOR_MIN) {
-    const range = `(${factorOf(ratios.min)}× worse to ${factorOf(ratios.max)}× better)`;
+  const isSplit = ratios !== null && ratios.min < 1 / FACTOR_MIN && ratios.max > FACTOR_MIN;
+  if (isSplit || (ratio !== null && factorOf(ratio) === "1.0")) {
+    const end = (each: number): string => `${factorOf(each)}× ${each < 1 ? "worse" : "better"}`;
+    const range = ratios === null ? "" : `(${end(ratios.min)} to ${end(ratios.max)})`;
     return { winner: null, text: "no clear difference", range };
   }
   const isBetter = ratio === null ? isthmus < nats === (better === "lower") : ratio > 1;
   const [winner, word] = isBetter ? (["isthmus", "better"] as const) : (["baseline", "worse"] as const);
   if (ratio === null) return { winner, text: word, range: "" };
-  if (factorOf(ratio) === "1.0") return { winner: null, text: "about the same", range: "" };
   const ends = ratios && (isBetter ? [ratios.min, ratios.max] : [ratios.max, ratios.min]);
   return {
     winner,

@@ -60,12 +60,12 @@ export function footer(report: WholeReport): string[] {
 }
 
 function warmUpLines({ isQuick, suites }: WholeReport): string[] {
-  const cases = suites.flatMap(({ unsettled = [] }) => unsettled.map((text) => `- ${text}`));
-  if (cases.length === 0) return [];
   if (isQuick)
     return [
       "The warm-ups were short, so Isthmus's JIT compiler was still at work, which counts against Isthmus.",
     ];
+  const cases = suites.flatMap(({ unsettled = [] }) => unsettled.map((text) => `- ${text}`));
+  if (cases.length === 0) return [];
   return [
     "WARNING: the JIT compiler was not quiet after these warm-ups (see --warm-up). It still used:",
     ...cases,

@@ -201,12 +201,18 @@ test.each<[string, string, string, Ratio]>([
   ["1.4× worse (1.2–1.7)", "10.0 µs", "14.0 µs", rowOf(10, 14, 1 / 1.7, 1 / 1.2)],
   ["no clear difference (1.3× worse to 1.5× better)", "12.0 µs", "10.0 µs", rowOf(12, 10, 1 / 1.3, 1.5)],
   ["2.0× worse (1.0–4.0)", "10.0 µs", "20.0 µs", rowOf(10, 20, 1 / 4, 1.02)],
-  ["about the same", "102 µs", "100 µs", rowOf(102, 100)],
+  ["no clear difference", "102 µs", "100 µs", rowOf(102, 100)],
   ["1,200× better", "12,300 µs", "10.0 µs", rowOf(12_345, 10)],
   ["3.0× worse", "300/s", "100/s", ratioOf("Rate", "/s", "higher", 300, 100)],
   ["better", "50 of 98", "0 of 1,098", { ...rowOf(50, 0), ...OUT_OF }],
   ["worse", "0 of 98", "3 of 1,098", { ...rowOf(0, 3), ...OUT_OF }],
   ["the same", "0 of 98", "0 of 1,098", { ...rowOf(0, 0), ...OUT_OF }],
+  [
+    "machine is the limit",
+    "20.0 µs",
+    "10.0 µs",
+    { ...rowOf(20, 10), ratio: null, isLimitedByMachine: true } as const,
+  ],
   ["not compared", "–", "10.0 µs", rowOf(null, 10)],
 ])("a row says %p for %p against %p", (verdict, baseline, isthmus, row) => {
   expect(tablesOf(answerOf(row))[0]![1]).toEqual([row.name, baseline, isthmus, verdict]);

@@ -37,7 +37,7 @@ testUnless(
       ),
     ]);
     expect(await child.exited).toBe(1);
-    const cpuRows = report.suites[0]!.answer!.rows.filter(({ unit }) => unit.includes("CPU"));
+    const cpuRows = report.suites[0]!.answer!.rows.filter(({ name }) => name.includes("CPU"));
     expect(cpuRows.map(({ ratio }) => ratio! > 0)).toEqual(Array(8).fill(true));
     const lines = report.suites[0]!.series!.filter(({ points }) => points.length > 0);
     expect(lines.map(({ name }) => name.split(": ")[1])).toEqual(["nats-server", "Isthmus"]);
