@@ -102,9 +102,9 @@ export class LoadTest {
     private readonly load: Workload,
     private readonly text: Buffer,
   ) {
-    const id = randomBytes(6).toString("hex");
-    this.#subject = `${load.subjectPrefix}.${id}`;
-    this.#inbox = `${load.inboxPrefix}.${id}`;
+    // Each has its own ID, because the two prefixes may be the same.
+    this.#subject = `${load.subjectPrefix}.${randomBytes(6).toString("hex")}`;
+    this.#inbox = `${load.inboxPrefix}.${randomBytes(6).toString("hex")}`;
     this.#subscriptions = [
       subscribe(to, `${this.#subject}.*`, (message) => this.#onMessage(message)),
       subscribe(from, `${this.#inbox}.*`, (message) => this.#onResponse(message)),

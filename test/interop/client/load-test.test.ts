@@ -199,6 +199,12 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     expect(children.map(({ args }) => args.includes("s3cret"))).toEqual([false, false]);
   });
 
+  test("messages and responses may have the same prefix", async () => {
+    const server = await world.run("server", "2.15", {});
+    const flags = "--subject load --inbox-prefix load --rate 20 --duration 500ms --json";
+    expect((await start(`${endsAt(server)} ${flags}`).ended).report().problems).toEqual([]);
+  });
+
   test("bad input is named before any load starts", async () => {
     const server = await world.run("server", "2.15", {});
     const witness = await witnessAt(server);
