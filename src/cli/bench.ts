@@ -108,7 +108,10 @@ export async function bench(invocation: Invocation, out: Out): Promise<number> {
     if (interrupt.signal.aborted) return EXIT_INTERRUPTED;
     return report.problems.length === 0 ? 0 : 1;
   } catch (error) {
-    throw new CommandError((error as Error).message, EXIT_NOT_MEASURED);
+    throw new CommandError(
+      (error as Error).message,
+      interrupt.signal.aborted ? EXIT_INTERRUPTED : EXIT_NOT_MEASURED,
+    );
   }
 }
 

@@ -35,10 +35,10 @@ export async function measure(
   interrupt: AbortSignal,
 ): Promise<LoadReport> {
   const { ends, load } = plan;
-  const [from, to] = [await checkEnd(ends[0], load), await checkEnd(ends[1], load)];
-  const monitors = await Promise.all(
-    plan.monitorUrls.map((url) => ServerMonitor.open(url, load.timeoutMillis)),
-  );
+  const { from, to, monitors } = await new Promise<CheckedServers>((resolve, reject) => {
+    interrupt.addEventListener("abort", () => reject(new Error("interrupted before the load began")));
+    checkServers(plan).then(resolve, reject);
+  });
   const head = { date: new Date().toISOString(), version: PRODUCT_VERSION, from, to, load };
   const generator = new LoadGenerator(ends, plan.processCount ?? 1);
   const steps: LoadStep[] = [];
@@ -80,6 +80,18 @@ export async function measure(
   } finally {
     await generator.close();
   }
+}
+
+interface CheckedServers extends Pick<LoadReport, "from" | "to"> {
+  readonly monitors: readonly ServerMonitor[];
+}
+
+async function checkServers({ ends, load, monitorUrls }: LoadPlan): Promise<CheckedServers> {
+  return {
+    from: await checkEnd(ends[0], load),
+    to: await checkEnd(ends[1], load),
+    monitors: await Promise.all(monitorUrls.map((url) => ServerMonitor.open(url, load.timeoutMillis))),
+  };
 }
 
 /** Connects to each server of an end, so that a mistake shows before a failover. Returns the first. */

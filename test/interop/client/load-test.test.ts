@@ -205,6 +205,17 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     expect((await start(`${endsAt(server)} ${flags}`).ended).report().problems).toEqual([]);
   });
 
+  test.each(["--to", "--monitor"])("Ctrl-C does not wait for a silent server at %s", async (flag) => {
+    const server = await world.run("server", "2.15", {});
+    const dialed = Promise.withResolvers<void>();
+    const socket = { open: () => dialed.resolve(), data: () => {} };
+    using silent = Bun.listen({ hostname: "127.0.0.1", port: 0, socket });
+    const run = start(`${endsAt(server)} ${flag} 127.0.0.1:${silent.port} --timeout 2m`);
+    await dialed.promise;
+    process.kill(-run.pid, "SIGINT");
+    expect(await run.ended).toMatchObject({ code: 130, error: expect.stringContaining("interrupted") });
+  });
+
   test("bad input is named before any load starts", async () => {
     const server = await world.run("server", "2.15", {});
     const witness = await witnessAt(server);
