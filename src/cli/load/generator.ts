@@ -11,6 +11,9 @@ export const CHILD_VARIABLE = "ISTHMUS_LOAD_GENERATOR";
 /** Another process helps only if this much of a core is idle. */
 const IDLE_CORES_MIN = 0.5;
 
+/** How long the processes have to report after they were told to stop. */
+const STOP_MILLIS = 3000;
+
 export class LoadGenerator {
   readonly #children: Child[] = [];
   #idleCores = 0;
@@ -43,9 +46,10 @@ export class LoadGenerator {
     return answers.flatMap((answer) => (answer.type === "measured" ? [answer.measurement] : []));
   }
 
-  /** Makes `run` return at once, with what has been measured. */
+  /** Makes `run` return at once, with what has been measured. It throws if a process is frozen. */
   stop(): void {
     for (const child of this.#children) child.tell({ type: "stop" });
+    setTimeout(() => this.close(), STOP_MILLIS).unref();
   }
 
   /** Resolves when all processes have ended. */

@@ -216,6 +216,16 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     expect(await run.ended).toMatchObject({ code: 130, error: expect.stringContaining("interrupted") });
   });
 
+  test("Ctrl-C ends it although one of its processes is frozen", async () => {
+    const server = await world.run("server", "2.15", {});
+    const witness = await witnessAt(server);
+    const run = start(`${endsAt(server)} --duration 5m`);
+    await witness.flows();
+    process.kill(childrenOf(run.pid)[0]!.pid, "SIGSTOP");
+    process.kill(-run.pid, "SIGINT");
+    expect(await run.ended).toMatchObject({ code: 130, text: expect.stringContaining("nothing measured") });
+  });
+
   test("bad input is named before any load starts", async () => {
     const server = await world.run("server", "2.15", {});
     const witness = await witnessAt(server);
