@@ -79,6 +79,13 @@ export async function openEndpoint(
     throw new Error("the URLs in a list must all have the same scheme and credentials");
   }
   const name = nameOf(url);
+  const isWebSocket = url.protocol.startsWith("ws");
+  // The client library would ignore them, and so trust other authorities, or send the login in plain text.
+  if (isWebSocket && (flags.tlsca ?? flags.tlscert ?? flags.tlskey) !== undefined) {
+    throw new Error(
+      `the TLS options are not supported for ${name}; use the server's client port with tls://`,
+    );
+  }
   try {
     const [user, password] = [url.username, url.password].map(decodeURIComponent);
     const options = {
@@ -91,7 +98,7 @@ export async function openEndpoint(
       ...(fallbacks.length === 0 ? {} : FAILOVER),
       ignoreClusterUpdates: true,
     };
-    const connection = url.protocol.startsWith("ws")
+    const connection = isWebSocket
       ? await wsconnect(options)
       : await connect({ ...options, ...tlsOf(flags, url.protocol === "tls:") });
     const reconnects: Endpoint["reconnects"] = [];

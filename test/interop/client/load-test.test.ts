@@ -226,6 +226,14 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     expect(await run.ended).toMatchObject({ code: 130, text: expect.stringContaining("nothing measured") });
   });
 
+  test("TLS options are not ignored with a WebSocket URL", async () => {
+    const listen = `127.0.0.1:${freePort()}`;
+    await world.run("server", "2.15", { websocket: { listen, no_tls: true } });
+    const ca = new Authority(world.dir, "bench").certificate;
+    const run = start(`--from ws://${listen} --to ws://${listen} --tlsca ${ca} --duration 1`);
+    expect(await run.ended).toMatchObject({ code: 2, error: expect.stringContaining("TLS options") });
+  });
+
   test("bad input is named before any load starts", async () => {
     const server = await world.run("server", "2.15", {});
     const witness = await witnessAt(server);
