@@ -130,6 +130,12 @@ function urlOf(address: string): URL {
   if (`${url.pathname}${url.search}${url.hash}`.includes("@")) {
     throw new Error("invalid URL; escape / ? # in a password as %2F %3F %23");
   }
+  // This may be a list, whose first login would be sent to the last server.
+  if (/@.*,.*@/.test(address)) {
+    throw new Error(
+      "invalid URL; begin each URL of a list with its scheme, and escape @ in a password as %40",
+    );
+  }
   return url;
 }
 

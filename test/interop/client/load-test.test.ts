@@ -234,6 +234,16 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     expect(await run.ended).toMatchObject({ code: 2, error: expect.stringContaining("TLS options") });
   });
 
+  test("a login is not sent to a server for which it was not meant", async () => {
+    const server = await world.run("server", "2.15", {});
+    const address = server.clientUrl.slice("nats://".length);
+    const run = await start(
+      `${endsAt(server)} --to s3cret@127.0.0.1:${freePort()},other@${address} --duration 1`,
+    ).ended;
+    expect(run).toMatchObject({ code: 2, error: expect.stringContaining("invalid URL") });
+    expect(run.error).not.toContain("s3cret");
+  });
+
   test("bad input is named before any load starts", async () => {
     const server = await world.run("server", "2.15", {});
     const witness = await witnessAt(server);
