@@ -74,7 +74,7 @@ function headOf({ date, version, from, to, load, sweep }: LoadReport): string {
 
 function conclusionOf({ steps, sweep, problems }: LoadReport): string {
   const lines = sweep === null ? steps.flatMap(limitOf) : sweepConclusionOf(steps, sweep);
-  if (sweep === null && steps[0]?.interrupted)
+  if (steps.at(-1)?.interrupted)
     lines.push("The test was interrupted. Messages that were in flight are not counted.");
   const isOk = problems.length === 0;
   lines.push(isOk ? "OK: each message arrived once and in order." : `FAILED: ${problems.join(", ")}.`);

@@ -185,6 +185,7 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
       steps: [{ interrupted: true, messages: { lost: 0 }, responses: { lost: 0 } }],
     });
     expect(readFileSync(page, "utf8")).toContain(server.clientUrl);
+    expect(readFileSync(page, "utf8")).toContain("in flight are not counted");
     expect(code).toBe(130);
   });
 
