@@ -79,3 +79,9 @@ test("processes add up their messages, and the longest gap counts", () => {
     gapAtSeconds: 2,
   });
 });
+
+test("a long test misses its rate if the deployment delivers only 92% of it", () => {
+  const load = { ...LOAD, seconds: 300, budgetMillis: null };
+  const step = stepOf(load, [measured({ sent: 300_000, seconds: 326, delay: 26_000, transit: 26_000 })]);
+  expect(step).toMatchObject({ held: false, failure: "rate", limitedBy: "deployment" });
+});

@@ -75,5 +75,5 @@ function bottleneckOf(
 
 /** The last messages are always late by the path's latency. A longer delay than this indicates a backlog. */
 function backlogMillis({ seconds }: Workload): number {
-  return 1000 + 0.1 * 1000 * seconds;
+  return 1000 + (1 - RATE_REACHED) * 1000 * seconds;
 }
