@@ -5,11 +5,15 @@ import { ifInterrupted } from "../lib/interruption.ts";
 import { progress } from "../lib/progress.ts";
 import { leaveOutIf, type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { isthmus, withJitLog } from "../lib/systems.ts";
+import { warmUpMillisOf } from "../lib/warm-up.ts";
 import { openWan, tunedNatsServer } from "./deployment.ts";
 import { LOADS } from "./loads.ts";
 import { type BoxResult, reportOf } from "./results.ts";
-import { askAll, measure, type Side, startSide } from "./rounds.ts";
+import { askAll, measure, type Side, startSide, warmUpInTurn } from "./rounds.ts";
 import { SWEEP_NAME, sweep } from "./sweep.ts";
+
+/** For each load. A full suite then warms up further before each one. */
+const WARM_UP_MILLIS = 4_000;
 
 const LAYOUTS = [
   { layout: "One box", boxCount: 1 },
@@ -35,6 +39,9 @@ export async function run(options: SuiteOptions): Promise<Report> {
     const sides: Side[] = [];
     for (const system of systems) sides.push(await startSide(stack, network, system, boxCount));
     await askAll(sides, ({ entries }) => ({ entries }));
+    progress(`box: ${layout}: warming up`);
+    const loads = chosen.flatMap(({ load }) => load ?? []);
+    await warmUpInTurn(sides, loads, Math.min(WARM_UP_MILLIS, 2 * warmUpMillisOf(options)));
     const result: BoxResult = { layout, network: network.kind, loads: [], sweeps: [] };
     results.push(result);
     for (const { name, load } of chosen) {

@@ -15,6 +15,7 @@ import type { Load, Order, Round } from "./loads.ts";
 
 const QUICK = { rounds: "3", seconds: "0.8" };
 const FULL = { rounds: "5", seconds: "3" };
+const TURN_MILLIS = 300;
 
 /** One system with its own deployment and applications. */
 export interface Side extends Deployment {
@@ -62,19 +63,36 @@ export async function measure(
   const defaults = options.quick ? QUICK : FULL;
   const count = positive("--rounds", options.rounds ?? defaults.rounds);
   const millis = 1_000 * positive("--seconds", options.seconds ?? defaults.seconds);
-  const warmUpMillis = warmUpMillisOf(options);
-  const faster = { ...load, perSecond: load.warmUpPerSecond };
-  let warmed: WarmUp | null = null;
-  if (options.quick) await askAll(sides, () => ({ load: faster, millis: warmUpMillis }));
-  else {
-    const round = (side: Side) => jitShareOf(side.boxes, () => ask(side, { load: faster, millis }));
-    warmed = await warmUp(sides, warmUpMillis, round);
-  }
+  const round = (side: Side) => jitShareOf(side.boxes, () => ask(side, warmUpOrder(load, millis)));
+  const warmed = options.quick ? null : await warmUp(sides, warmUpMillisOf(options), round);
   const samples = new Map(sides.map((side) => [side, [] as Sample[]]));
   for (let round = 0; round < count; round++)
     for (const side of round % 2 === 0 ? sides : sides.toReversed())
       samples.get(side)!.push(await sample(side, { load, millis }));
   return { load, warmUp: warmed, figures: sides.map((side) => figuresOf(side, samples.get(side)!)) };
+}
+
+/**
+ * Runs the loads briefly in turn, again and again, for `millis` per load. The JIT compiler then knows all of
+ * them when it optimizes a function, and need not discard its work when the load changes. nats-server has no
+ * such compiler and gets one pass. A load that fails here is reported when it is measured.
+ */
+export async function warmUpInTurn(
+  sides: readonly Side[],
+  loads: readonly Load[],
+  millis: number,
+): Promise<void> {
+  for (const side of sides) {
+    const until = performance.now() + (side.system.isNats ? 0 : millis * loads.length);
+    do
+      for (const load of loads)
+        await ask(side, warmUpOrder(load, Math.min(millis, TURN_MILLIS))).catch(() => {});
+    while (performance.now() < until);
+  }
+}
+
+function warmUpOrder(load: Load, millis: number): Order {
+  return { load: { ...load, perSecond: load.warmUpPerSecond }, millis };
 }
 
 /** Asks all sides at the same time. If one fails, it still waits for the others. */
