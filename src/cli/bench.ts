@@ -9,14 +9,14 @@ import type { LoadPlan } from "./load/measure.ts";
 import type { Workload } from "./load/report.ts";
 import { checkWritable, type Out } from "./output.ts";
 
-const EXIT_NOT_MEASURED = 2;
+export const EXIT_NOT_MEASURED = 2;
 const EXIT_INTERRUPTED = 130;
 
 /** The generator's timer adds up to a millisecond or two to the latency. */
 const BUDGET_MILLIS_MIN = 5;
 
-const COUNT = { takes: "count", pattern: /^[1-9]\d{0,7}$/ };
-const DURATION = { takes: "duration", pattern: /^(?=.*[1-9])\d{1,4}(?:\.\d+)?(?:ms|s|m)?$/ };
+const COUNT = { takes: "count", pattern: /^[1-9]\d{0,7}$/, example: "10000" };
+const DURATION = { takes: "duration", pattern: /^(?=.*[1-9])\d{1,4}(?:\.\d+)?(?:ms|s|m)?$/, example: "30s" };
 const PREFIX = { takes: "prefix", pattern: /^[^\s.*>]+(?:\.[^\s.*>]+)*$/ };
 
 export const BENCH_FLAGS: readonly Flag[] = [
@@ -32,12 +32,14 @@ export const BENCH_FLAGS: readonly Flag[] = [
     takes: "duration",
     // A number without a unit would be mistaken for milliseconds.
     pattern: /^\d{1,5}(?:\.\d+)?m?s$/,
+    example: "50ms",
     help: "Budget for the 99th percentile of the one-way latency (default in a sweep: 100ms)",
   },
   {
     names: ["--rate"],
     takes: "count|max",
     pattern: /^(?:[1-9]\d{0,7}|max)$/,
+    example: "10000",
     help: "Messages per second, or max for no limit; a sweep begins here (default: 1000)",
   },
   { names: ["--max-rate"], ...COUNT, help: "Highest rate of a sweep (default: 1000000)" },
@@ -108,10 +110,7 @@ export async function bench(invocation: Invocation, out: Out): Promise<number> {
     if (interrupt.signal.aborted) return EXIT_INTERRUPTED;
     return report.problems.length === 0 ? 0 : 1;
   } catch (error) {
-    throw new CommandError(
-      (error as Error).message,
-      interrupt.signal.aborted ? EXIT_INTERRUPTED : EXIT_NOT_MEASURED,
-    );
+    throw interrupt.signal.aborted ? new CommandError((error as Error).message, EXIT_INTERRUPTED) : error;
   }
 }
 

@@ -13,6 +13,8 @@ export interface Flag {
   readonly takes?: string;
   /** Matches the valid values. If it is absent, any non-empty value is valid. */
   readonly pattern?: RegExp;
+  /** A valid value, which the error for an invalid one shows. */
+  readonly example?: string;
   /**
    * If true, `Arguments.flags` has the values of all occurrences of the flag, separated by spaces. Otherwise
    * it has only the last value.
@@ -26,6 +28,8 @@ export interface Command {
   readonly words: readonly string[];
   /** The advice to show if there are too many arguments (default: a pointer to the help). */
   readonly extraWordAdvice?: string;
+  /** The exit code of an invalid command line, and of other errors (default: EXIT_REFUSED). */
+  readonly errorExitCode?: number;
   readonly flags: readonly Flag[];
   readonly help: string;
   /** Returns the exit code. The message of an error that it throws is shown to the user. */
@@ -48,7 +52,7 @@ export interface Invocation extends Arguments {
 /** The command line is invalid, or the server refused the request. */
 export const EXIT_REFUSED = 1;
 
-/** An error that sets the command's exit code. All other errors exit with EXIT_REFUSED. */
+/** An error that sets the command's exit code. All other errors exit with `Command.errorExitCode`. */
 export class CommandError extends Error {
   constructor(
     message: string,

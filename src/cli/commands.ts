@@ -2,7 +2,7 @@
 
 import { DIRECTIONS, PERIODS, TRAFFIC_SORTS, VERDICTS } from "../monitoring/api/shapes/trafficz.ts";
 import { dismiss, drain, kick, logLevel, reload, yieldToStandby } from "./admin.ts";
-import { BENCH_FLAGS, bench } from "./bench.ts";
+import { BENCH_FLAGS, bench, EXIT_NOT_MEASURED } from "./bench.ts";
 import { check, DEFAULT_FILE } from "./check.ts";
 import type { Command, Flag, Invocation } from "./command.ts";
 import { DEMO } from "./demo.ts";
@@ -216,6 +216,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   bench: {
     help: "Run a load test between two NATS servers",
     words: [],
+    errorExitCode: EXIT_NOT_MEASURED,
     flags: BENCH_FLAGS,
     run: bench,
   },

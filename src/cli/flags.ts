@@ -72,8 +72,8 @@ function switchValue(written: string, value: string): string {
   throw new Error(`${written} must be true or false, not ${JSON.stringify(value)}`);
 }
 
-function checkedValue(written: string, { takes, pattern }: Flag, value: string): string {
-  const advice = `use ${written} <${takes}>`;
+function checkedValue(written: string, { takes, pattern, example }: Flag, value: string): string {
+  const advice = `use ${written} <${takes}>${example === undefined ? "" : `, such as ${example}`}`;
   if (value === "") throw new Error(`${written} requires a value; ${advice}`);
   if (pattern?.test(value) === false) throw new Error(`invalid value ${JSON.stringify(value)}; ${advice}`);
   return value;

@@ -31,7 +31,7 @@ export async function runCommandLine(
     const message = `${`isthmus ${name}`.trim()}: ${(error as Error).message}`;
     const lines = message.split("\n").map((line) => `${printable(line)}\n`);
     out.write("stderr", error instanceof ConfigurationError ? errorReport(error) : lines.join(""));
-    return error instanceof CommandError ? error.exitCode : EXIT_REFUSED;
+    return error instanceof CommandError ? error.exitCode : (COMMANDS[name]!.errorExitCode ?? EXIT_REFUSED);
   }
 }
 

@@ -24,6 +24,8 @@ function delays(...millis: readonly number[]): string {
   return all.encoded();
 }
 
+const gap = (millis: number, atSeconds = 0) => ({ millis, atSeconds, isUnfinished: false });
+
 /** A process that uses 12% of a core, and whose messages all have the same delay and time in transit. */
 function measured({ sent = 5000, lost = 0, delay = 40, transit = 40, ...more }): Measurement {
   const none = { sent: 0, received: 0, duplicated: 0, reordered: 0, delays: delays() };
@@ -37,8 +39,8 @@ function measured({ sent = 5000, lost = 0, delay = 40, transit = 40, ...more }):
     cpu: 0.12,
     pausedShare: 0,
     pauseMillis: 0,
-    gapMillis: 1,
-    gapAtSeconds: 0,
+    messageGap: gap(1),
+    responseGap: gap(0),
     reconnects: [],
     timeline: [],
     ...more,
@@ -68,15 +70,15 @@ test("an interrupted step neither holds nor misses its rate", () => {
 
 test("processes add up their messages, and the longest gap counts", () => {
   const step = stepOf(LOAD, [
-    measured({ sent: 2500 }),
-    measured({ sent: 2500, gapMillis: 9, gapAtSeconds: 2 }),
+    measured({ sent: 2500, responseGap: gap(30, 1) }),
+    measured({ sent: 2500, messageGap: gap(9, 2) }),
   ]);
   expect(step).toMatchObject({
     held: true,
     processCount: 2,
     messagesPerSecond: 1000,
-    gapMillis: 9,
-    gapAtSeconds: 2,
+    messageGap: gap(9, 2),
+    responseGap: gap(30, 1),
   });
 });
 

@@ -40,6 +40,8 @@ export interface EndpointUse {
   readonly ifDenied: string;
   /** The advice to add to the error if an option asks for TLS, but the server does not offer it. */
   readonly ifNoTls?: string;
+  /** What precedes the names of this endpoint's own TLS options, such as "from-" in --from-tlsca. */
+  readonly tlsFlagPrefix?: string;
   /** Whether to redial, for up to 20 s, if the connection is lost. */
   readonly reconnect: boolean;
   /** Further addresses to redial. They must have the same scheme and credentials as the first one. */
@@ -57,8 +59,11 @@ export interface Endpoint {
   readonly reconnects: { readonly server: string; readonly at: number }[];
 }
 
-/** With fallbacks, a silent server is given up within seconds instead of minutes. */
-const FAILOVER = { noRandomize: true, pingInterval: 2000 };
+/**
+ * With fallbacks, a silent server is given up within seconds instead of minutes. The client library may dial
+ * that server again, so the timeout adds to the gap. The gateway box tutorial recommends these values.
+ */
+const FAILOVER = { noRandomize: true, pingInterval: 2000, timeout: 2000 };
 
 /**
  * Connects to `address`: `[scheme://][user:password@]host[:port]`. Credentials in the URL override those in
@@ -167,7 +172,7 @@ function tlsOf({ tlscert, tlskey, tlsca, tlsfirst }: ClientLogin, isRequired: bo
   return isRequired || Object.keys(tls).length > 0 ? { tls } : {};
 }
 
-function connectProblem(name: string, error: unknown, { ifNoTls }: EndpointUse): string {
+function connectProblem(name: string, error: unknown, { ifNoTls, tlsFlagPrefix = "" }: EndpointUse): string {
   const { message = "connection closed", code = "" } = (error ?? {}) as { message?: string; code?: string };
   if (error instanceof errors.AuthorizationError || error instanceof errors.UserAuthenticationExpiredError) {
     return `${name} refused the login (${message}); check --user and --password, --token, --creds or --nkey`;
@@ -177,8 +182,19 @@ function connectProblem(name: string, error: unknown, { ifNoTls }: EndpointUse):
     const advice = name.startsWith("tls:") ? "check the port, or use nats://" : ifNoTls;
     return `${name} does not offer TLS; ${advice ?? "check the port, or leave out the TLS options"}`;
   }
+  if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
+    return `TLS with ${name} failed (${message}); the URL's host must be a name or address in the server's certificate`;
+  }
+  const tls = `--${tlsFlagPrefix}tls`;
   if (/cert|tls|ssl/i.test(`${code} ${message}`)) {
-    return `TLS with ${name} failed (${message}); check --tlsca, --tlscert, --tlskey and --tlsfirst`;
+    return `TLS with ${name} failed (${message}); check ${tls}ca, ${tls}cert, ${tls}key and ${tls}first`;
+  }
+  // These are the client library's words for a connection that ends without an error.
+  if (message.includes("node provided an undefined error")) {
+    return (
+      `${name} closed the connection during the handshake; check that this is a client port and not a ` +
+      `gateway port, and whether the server needs ${tls}first`
+    );
   }
   return `cannot connect to ${name} (${message}); check that this is a NATS server's client port`;
 }

@@ -33,6 +33,7 @@ export function openEnd({ flag, urls, login }: LoadEnd, timeoutMillis: number): 
     ifNoTls:
       `to use TLS only for the other server, write its options as in --${flag === "to" ? "from" : "to"}-tlsca, ` +
       "because --tlsca, --tlscert, --tlskey, --tlsfirst and their environment variables apply to both",
+    tlsFlagPrefix: `${flag}-`,
     reconnect: urls.length > 1,
     fallbacks: urls.slice(1),
   });

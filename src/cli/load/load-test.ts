@@ -8,7 +8,8 @@
 import { randomBytes } from "node:crypto";
 import type { Msg, Subscription } from "@nats-io/transport-node";
 import { type Endpoint, rawHeaderOf } from "./endpoint.ts";
-import type { ClientReconnect, LoadInterval, Workload } from "./report.ts";
+import { Gaps } from "./gaps.ts";
+import type { ClientReconnect, Gap, LoadInterval, Workload } from "./report.ts";
 import { Delays, Tally, type TallySnapshot } from "./tally.ts";
 
 /** What one process measured. `LoadStep` describes the fields that both have. */
@@ -27,8 +28,8 @@ export interface Measurement {
   readonly pausedShare: number;
   /** The longest time for which this process did not run. */
   readonly pauseMillis: number;
-  readonly gapMillis: number;
-  readonly gapAtSeconds: number;
+  readonly messageGap: Gap;
+  readonly responseGap: Gap;
   readonly reconnects: readonly ClientReconnect[];
   readonly timeline: readonly LoadInterval[];
 }
@@ -79,6 +80,8 @@ export function randomText(sizeBytes: number): Buffer {
 export class LoadTest {
   readonly #messages = new Tally();
   readonly #responses = new Tally();
+  readonly #messageGaps = new Gaps();
+  readonly #responseGaps = new Gaps();
   readonly #transitDelays = new Delays();
   readonly #timeline = Array.from({ length: INTERVAL_COUNT }, () => ({ received: 0, delayMillis: 0 }));
   readonly #subject: string;
@@ -94,7 +97,6 @@ export class LoadTest {
   /** The last arrival of a message or a response. */
   #lastArrival = 0;
   #lastMessageArrival = 0;
-  #gap = { gapMillis: 0, gapAtSeconds: 0 };
 
   constructor(
     private readonly from: Endpoint,
@@ -143,7 +145,6 @@ export class LoadTest {
     const pausedShare = this.#pausedMillis / (end - start);
     await this.#awaitArrivals();
     const interrupted = this.#isStopped;
-    if (this.#messages.inFlight > 0) this.#noteGap(end);
     if (!interrupted) await Bun.sleep(LINGER_MILLIS);
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     return {
@@ -156,7 +157,8 @@ export class LoadTest {
       cpu: (user + system) / 1000 / (end - start),
       pausedShare,
       pauseMillis: this.#longestPauseMillis,
-      ...this.#gap,
+      messageGap: this.#messageGaps.finish(end - start, this.#messages.inFlight > 0),
+      responseGap: this.#responseGaps.finish(end - start, this.#responses.inFlight > 0),
       reconnects: (["from", "to"] as const).flatMap((name) =>
         this[name].reconnects
           .splice(0)
@@ -256,7 +258,7 @@ export class LoadTest {
     const delayMillis = now - view.getFloat64(DUE_AT, true);
     if (!this.#messages.receive(this.#numberOf(view), delayMillis)) return false;
     this.#transitDelays.record(delayMillis - view.getFloat32(SENT_AT, true) - this.#pausedMillis);
-    if (this.#messages.received > 1) this.#noteGap(now);
+    this.#messageGaps.arrive(now - this.#start);
     this.#lastMessageArrival = now;
     const interval =
       this.#timeline[Math.floor((INTERVAL_COUNT * (now - this.#start)) / 1000 / this.load.seconds)];
@@ -267,12 +269,6 @@ export class LoadTest {
     return true;
   }
 
-  #noteGap(until: number): void {
-    const since = Math.max(this.#start, this.#lastMessageArrival);
-    if (until - since > this.#gap.gapMillis)
-      this.#gap = { gapMillis: until - since, gapAtSeconds: (since - this.#start) / 1000 };
-  }
-
   /**
    * An empty response is the answer to a probe. But an empty response with a header is the server's "no
    * responders" status, and is ignored.
@@ -281,7 +277,8 @@ export class LoadTest {
     const view = this.#arrived(message);
     if (view !== null) {
       const delayMillis = this.#lastArrival - view.getFloat64(DUE_AT, true);
-      this.#responses.receive(this.#requestsBefore(this.#numberOf(view)), delayMillis);
+      if (this.#responses.receive(this.#requestsBefore(this.#numberOf(view)), delayMillis))
+        this.#responseGaps.arrive(this.#lastArrival - this.#start);
     } else if (message.data.length === 0 && rawHeaderOf(message).length === 0) this.#probe = "answered";
   }
 

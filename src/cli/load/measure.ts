@@ -1,5 +1,6 @@
 // Conducts a load test: checks the servers, runs one step or a sweep, and returns the report.
 
+import { availableParallelism, cpus } from "node:os";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import { LoadGenerator } from "./generator.ts";
 import { type LoadEnd, type LoadEnds, openEnd } from "./generator-process.ts";
@@ -39,10 +40,12 @@ export async function measure(
     interrupt.addEventListener("abort", () => reject(new Error("interrupted before the load began")));
     checkServers(plan).then(resolve, reject);
   });
-  const head = { date: new Date().toISOString(), version: PRODUCT_VERSION, from, to, load };
+  const machine = { cpuModel: cpus()[0]?.model.trim() || "unknown CPU", coreCount: availableParallelism() };
+  const head = { date: new Date().toISOString(), version: PRODUCT_VERSION, machine, from, to, load };
   const generator = new LoadGenerator(ends, plan.processCount ?? 1);
   const steps: LoadStep[] = [];
   const errors: string[] = [];
+  let interrupted = false;
 
   /** Returns null if the step did not run to its end. */
   const run = async (rate: number | null, stop: AbortSignal): Promise<LoadStep | null> => {
@@ -50,9 +53,11 @@ export async function measure(
       const step = await runStep({ ...load, rate }, generator, monitors, progress, stop);
       steps.push(step);
       progress.ended(step);
-      return step.interrupted ? null : step;
+      interrupted = step.interrupted;
+      return interrupted ? null : step;
     } catch (error) {
-      if (stop.aborted) return null;
+      interrupted = stop.aborted;
+      if (interrupted) return null;
       if (steps.length === 0) throw error;
       errors.push((error as Error).message);
       return null;
@@ -76,7 +81,13 @@ export async function measure(
   try {
     if (plan.sweep === null) await run(load.rate, interrupt);
     const result = plan.sweep && (await runSweep(plan.sweep.maxRate, 1000 * plan.sweep.maxSeconds));
-    return { ...head, steps, sweep: result, problems: [...problemsOf(steps, result), ...errors] };
+    return {
+      ...head,
+      steps,
+      sweep: result,
+      interrupted,
+      problems: [...problemsOf(steps, result), ...errors],
+    };
   } finally {
     await generator.close();
   }

@@ -7,7 +7,7 @@ import type { ServerUsage } from "./report.ts";
 const SAMPLE_MILLIS = 1000;
 
 /** nats-server refreshes its figure on a timer of its own, so a sample can reach back this far. */
-const REACH_MILLIS = 2 * SAMPLE_MILLIS;
+export const REACH_MILLIS = 2 * SAMPLE_MILLIS;
 
 /** nats-server has `metadata` only if it is configured. */
 type Sample = Pick<Varz, "server_name" | "cpu" | "mem"> &

@@ -1,9 +1,10 @@
-// Puts the report of a load test into words, as text or as an HTML page. Both have the same sections.
+// Puts the report of a load test into words, as text or as an HTML page. The page adds a summary and charts.
 
 import { table } from "../output.ts";
 import { type Chart, figureText, lineChart } from "./chart.ts";
 import { element, htmlPage, htmlTable } from "./html.ts";
-import type { LoadedServer, LoadReport, LoadStep, SweepResult, Workload } from "./report.ts";
+import { REACH_MILLIS } from "./monitor.ts";
+import type { Gap, LoadedServer, LoadReport, LoadStep, SweepResult, Workload } from "./report.ts";
 import { FAULTS } from "./step.ts";
 
 /** A paragraph, or a table whose first row is its head. */
@@ -19,6 +20,8 @@ const ENDINGS: Readonly<Record<SweepResult["endedBy"], string>> = {
   interrupt: "The sweep was interrupted, so the deployment may carry more.",
 };
 
+const SPOILED_NOTE = "Steps in which the load generator or its machine was the limit are not plotted.";
+
 export function reportText(report: LoadReport): string {
   const sections = [headOf(report), ...detailsOf(report), conclusionOf(report)];
   return sections.map((each) => (typeof each === "string" ? each : table(each, 1).join("\n"))).join("\n\n");
@@ -28,9 +31,9 @@ export function reportHtml(report: LoadReport): string {
   const markup = (each: Section): string =>
     typeof each === "string" ? element("p", each).replaceAll("\n", "<br>\n") : htmlTable(each);
   return htmlPage("Load test", [
-    markup(conclusionOf(report)),
-    markup(headOf(report)),
+    ...[conclusionOf(report), ...summaryOf(report), headOf(report)].map(markup),
     ...chartsOf(report).map(lineChart),
+    ...(report.sweep !== null && report.steps.some(isSpoiled) ? [markup(SPOILED_NOTE)] : []),
     ...detailsOf(report).map(markup),
   ]);
 }
@@ -54,17 +57,20 @@ export function paceText(rate: number | null): string {
 
 export function stepLine(step: LoadStep): string {
   const p99 = figureText(step.messages.delayMillis?.p99 ?? null);
-  return `${paceText(step.rate)}: p99 ${p99} ms, ${outcomeOf(step)}`;
+  return `${paceText(step.rate)}: p99 ${p99} ms, ${step.held ? "passed" : outcomeOf(step)}`;
 }
 
-function headOf({ date, version, from, to, load, sweep }: LoadReport): string {
-  const server = (end: LoadedServer): string => `${end.url} (${end.name}, NATS ${end.version})`;
-  const pace = sweep === null ? `${paceText(load.rate)} for` : "steps of";
+function headOf(report: LoadReport): string {
+  const { date, version, machine, from, to, load, steps } = report;
+  const server = (end: LoadedServer): string =>
+    `${end.url} (${end.name}, which announces protocol version ${end.version})`;
+  const each = steps.some(({ processCount }) => processCount > 1) ? " for each process" : "";
   return [
     `isthmus bench ${version}, ${date.slice(0, 19).replace("T", " ")} UTC`,
+    `Generator: ${machine.cpuModel}, ${machine.coreCount} ${machine.coreCount === 1 ? "core" : "cores"}`,
     `From: ${server(from)}`,
     `To: ${server(to)}`,
-    `Load: ${pace} ${load.seconds} s, ${count(load.sizeBytes)} B on ${count(load.subjectCount)} subjects, ` +
+    `Load: ${scheduleOf(report)}, ${count(load.sizeBytes)} B on ${count(load.subjectCount)} subjects${each}, ` +
       `${load.requestPercent}% requests`,
     ...(load.budgetMillis === null
       ? []
@@ -72,12 +78,22 @@ function headOf({ date, version, from, to, load, sweep }: LoadReport): string {
   ].join("\n");
 }
 
-function conclusionOf({ steps, sweep, problems }: LoadReport): string {
+function scheduleOf({ load, steps, sweep, interrupted }: LoadReport): string {
+  if (sweep !== null) return `steps of ${load.seconds} s`;
+  if (!interrupted) return `${paceText(load.rate)} for ${load.seconds} s`;
+  const after = steps.map(({ seconds }) => ` after ${seconds.toFixed(1)} s`).join("");
+  return `${paceText(load.rate)} until it was interrupted${after}`;
+}
+
+function conclusionOf({ steps, sweep, interrupted, problems }: LoadReport): string {
   const lines = sweep === null ? steps.flatMap(limitOf) : sweepConclusionOf(steps, sweep);
-  if (steps.at(-1)?.interrupted)
-    lines.push("The test was interrupted. Messages that were in flight are not counted.");
-  const isOk = problems.length === 0;
-  lines.push(isOk ? "OK: each message arrived once and in order." : `FAILED: ${problems.join(", ")}.`);
+  if (problems.length > 0) lines.push(`FAILED: ${problems.join(", ")}.`);
+  else if (!interrupted) lines.push("OK: each message arrived once and in order.");
+  if (interrupted) {
+    const cause =
+      sweep?.endedBy === "max-duration" ? "--max-duration cut the last step" : "a signal cut the test";
+    lines.push(`INTERRUPTED: ${cause} short. Messages that were in flight are not counted.`);
+  }
   return lines.join("\n");
 }
 
@@ -92,8 +108,35 @@ function sweepConclusionOf(steps: readonly LoadStep[], sweep: SweepResult): stri
   return [
     `The highest rate within the budget of ${budgetMillis} ms is ${paceText(highestRate)}.`,
     ENDINGS[endedBy],
-    ...(endedBy === "generator" ? limitOf(failed!) : []),
+    ...(failed === undefined
+      ? []
+      : [`The lowest rate that failed is ${paceText(failed.rate)}.`, ...limitOf(failed)]),
   ];
+}
+
+/** The figures for a capacity review: those of the main step, and the gaps of each step with an outage. */
+function summaryOf(report: LoadReport): Section[] {
+  const main = report.steps.filter((step) => isMain(step, report));
+  return [
+    ...main.flatMap((step) => [throughputOf(step), ...serverTableOf(step)]),
+    ...cpuNoteOf(main),
+    ...report.steps.filter(hadOutage).map((step) => gapLinesOf(step).join("\n")),
+  ];
+}
+
+/** The only step of a test at a fixed rate, or the highest step of a sweep that held. */
+function isMain({ held, rate }: LoadStep, { sweep }: LoadReport): boolean {
+  return sweep === null || (held && rate === sweep.highestRate);
+}
+
+function hadOutage({ reconnects, messages, responses, messageGap, responseGap }: LoadStep): boolean {
+  const hasLoss = messages.lost + responses.lost > 0;
+  return reconnects.length > 0 || hasLoss || messageGap.isUnfinished || responseGap.isUnfinished;
+}
+
+/** The latency of such a step says nothing about the deployment. */
+function isSpoiled({ limitedBy }: LoadStep): boolean {
+  return limitedBy === "generator" || limitedBy === "machine";
 }
 
 function limitOf({ limitedBy, generatorCpu, generatorPauseMillis }: LoadStep): string[] {
@@ -119,16 +162,29 @@ function limitOf({ limitedBy, generatorCpu, generatorPauseMillis }: LoadStep): s
 function outcomeOf({ interrupted, failure, limitedBy }: LoadStep): string {
   if (failure === "loss") return "delivery faults";
   if (interrupted) return "interrupted";
-  if (failure === null) return "held";
+  if (failure === null) return "within budget";
   if (limitedBy === "generator") return "generator saturated";
   if (limitedBy === "machine") return "machine too busy";
   return failure === "latency" ? "over budget" : "rate not reached";
 }
 
-/** Of a sweep, it shows all steps briefly, and in full the highest that held and the one with a loss. */
-function detailsOf({ steps, sweep }: LoadReport): Section[] {
-  if (sweep === null || steps.length === 0) return steps.flatMap(stepSections);
-  const rows = steps.map((step) => [
+/** Of a sweep, it shows all steps briefly, and in full the highest that held and those with a fault. */
+function detailsOf(report: LoadReport): Section[] {
+  const { steps, sweep } = report;
+  const shown = steps.filter((step) => isMain(step, report) || step.failure === "loss" || hadOutage(step));
+  return [
+    ...(sweep === null || steps.length === 0 ? [] : [sweepTableOf(steps)]),
+    ...shown.flatMap(stepSections),
+    ...cpuNoteOf(steps),
+  ];
+}
+
+function sweepTableOf(steps: readonly LoadStep[]): Section {
+  const attemptOf = ({ rate }: LoadStep, at: number): string => {
+    const attempt = 1 + at - steps.findIndex((first) => first.rate === rate);
+    return attempt === 1 ? "" : ` (attempt ${attempt})`;
+  };
+  const rows = steps.map((step, at) => [
     count(step.rate!),
     count(step.messagesPerSecond),
     figureText(step.messages.delayMillis?.p50 ?? null),
@@ -136,15 +192,12 @@ function detailsOf({ steps, sweep }: LoadReport): Section[] {
     count(step.messages.lost + step.responses.lost),
     ...step.servers.map(({ cpu }) => percent(cpu)),
     count(step.processCount),
-    outcomeOf(step),
+    outcomeOf(step) + attemptOf(step, at),
   ]);
   const servers = steps[0]!.servers.map(({ name }) => `CPU of ${name}`);
-  const shown = steps.filter(
-    (step) => (step.held && step.rate === sweep.highestRate) || step.failure === "loss",
-  );
   return [
-    [["messages/s", "received/s", "p50 ms", "p99 ms", "lost", ...servers, "processes", "result"], ...rows],
-    ...shown.flatMap(stepSections),
+    ["messages/s", "received/s", "p50 ms", "p99 ms", "lost", ...servers, "processes", "result"],
+    ...rows,
   ];
 }
 
@@ -156,14 +209,8 @@ function stepSections(step: LoadStep): Section[] {
   const delays = Object.entries({ "one way": messages, "round trip": responses }).flatMap(([name, c]) =>
     c.delayMillis === null ? [] : [[name, ...Object.values(c.delayMillis).map(figureText)]],
   );
-  const servers = step.servers.map(({ name, version, cpu, cpuMicrosPerMessage, memoryBytes }) => [
-    `${name} (${version})`,
-    percent(cpu),
-    figureText(cpuMicrosPerMessage),
-    figureText(memoryBytes === null ? null : memoryBytes / 2 ** 20),
-  ]);
   const events = [
-    `The longest gap between arrivals lasted ${count(step.gapMillis)} ms, and began after ${step.gapAtSeconds.toFixed(1)} s.`,
+    ...gapLinesOf(step),
     `The longest pause of the load generator itself lasted ${count(step.generatorPauseMillis)} ms.`,
     ...step.reconnects.map(
       ({ end, server, atSeconds }) => `After ${atSeconds.toFixed(1)} s, --${end} reconnected to ${server}.`,
@@ -173,17 +220,57 @@ function stepSections(step: LoadStep): Section[] {
       .map(({ name, missedSamples }) => `${name} did not answer ${missedSamples} of the requests for /varz.`),
   ];
   return [
-    `At ${paceText(step.rate)}, the receiver got ${count(step.messagesPerSecond)} messages/s, ` +
-      `${step.megabytesPerSecond.toFixed(2)} MB/s.`,
+    throughputOf(step),
     [["", "expected", "received", "lost", "duplicated", "reordered"], ...counts],
     [["latency in ms", "p50", "p90", "p99", "p99.9", "max"], ...delays],
-    [["server", "share of a core", "CPU µs per message", "peak MiB"], ...servers],
+    ...serverTableOf(step),
     events.join("\n"),
   ].filter((section) => section.length > 1);
 }
 
+function throughputOf({ rate, messagesPerSecond, megabytesPerSecond, messages }: LoadStep): string {
+  const p99 =
+    messages.delayMillis === null ? "" : `, with a p99 latency of ${figureText(messages.delayMillis.p99)} ms`;
+  return (
+    `At ${paceText(rate)}, the receiver got ${count(messagesPerSecond)} messages/s, ` +
+    `${megabytesPerSecond.toFixed(2)} MB/s${p99}.`
+  );
+}
+
+function serverTableOf({ servers }: LoadStep): Section[] {
+  const rows = servers.map(({ name, version, cpu, cpuMicrosPerMessage, memoryBytes }) => [
+    `${name} (${version})`,
+    percent(cpu),
+    figureText(cpuMicrosPerMessage),
+    figureText(memoryBytes === null ? null : memoryBytes / 2 ** 20),
+  ]);
+  return rows.length === 0
+    ? []
+    : [[["server", "share of a core", "CPU µs per message", "peak MiB"], ...rows]];
+}
+
+function cpuNoteOf(steps: readonly LoadStep[]): Section[] {
+  if (steps.every(({ servers }) => servers.every(({ cpu }) => cpu !== null))) return [];
+  return [
+    `A dash means that a server's CPU usage has no sample. Sampling begins ${REACH_MILLIS / 1000} s into a step.`,
+  ];
+}
+
+function gapLinesOf({ messageGap, responseGap, responses }: LoadStep): string[] {
+  const line = (name: string, { millis, atSeconds, isUnfinished }: Gap): string =>
+    `The longest gap between ${name} began after ${atSeconds.toFixed(1)} s, and lasted ` +
+    (isUnfinished
+      ? `at least ${count(millis)} ms; traffic had not resumed when the test ended.`
+      : `${count(millis)} ms.`);
+  // The count of an interrupted step leaves out the requests in flight, which may be all of them.
+  const hasRequests = responses.sent > 0 || responseGap.isUnfinished;
+  return [line("messages", messageGap), ...(hasRequests ? [line("responses", responseGap)] : [])];
+}
+
 function chartsOf({ load, steps, sweep }: LoadReport): Chart[] {
-  const measured = steps.filter(({ messages }) => messages.delayMillis !== null);
+  const measured = steps.filter(
+    (step) => step.messages.delayMillis !== null && (sweep === null || !isSpoiled(step)),
+  );
   // Of the steps that were repeated, the last attempt counts.
   const byRate = [...new Map(measured.map((step) => [step.rate, step])).values()];
   if (byRate.length === 0) return [];
@@ -198,7 +285,7 @@ function chartsOf({ load, steps, sweep }: LoadReport): Chart[] {
     line("p99", (step) => step.messages.delayMillis!.p99),
     { ...line(`budget, ${sweep.budgetMillis} ms`, () => sweep.budgetMillis), color: "#888888" },
   ];
-  const title = "One-way latency by rate";
+  const title = "One-way latency by rate (logarithmic latency axis)";
   return [{ title, unit: "ms", xUnit: "messages per second", ticks: [], isLog: true, lines }];
 }
 

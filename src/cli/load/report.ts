@@ -7,6 +7,8 @@ export interface LoadReport {
   readonly date: string;
   /** The version of `isthmus bench`. */
   readonly version: string;
+  /** The machine that generated the load. */
+  readonly machine: { readonly cpuModel: string; readonly coreCount: number };
   readonly from: LoadedServer;
   readonly to: LoadedServer;
   /** In a sweep, the load of the first step. */
@@ -14,6 +16,8 @@ export interface LoadReport {
   /** In the order in which they ran. A test at a fixed rate has one step. */
   readonly steps: readonly LoadStep[];
   readonly sweep: SweepResult | null;
+  /** Whether a signal or the time limit of a sweep cut a step short, or the probes before it. */
+  readonly interrupted: boolean;
   /** Why the test failed; empty if it passed. */
   readonly problems: readonly string[];
 }
@@ -31,6 +35,7 @@ export interface Workload {
   readonly sizeBytes: number;
   /** Messages per second, or null to send as fast as the deployment delivers them. */
   readonly rate: number | null;
+  /** For each process of the generator. */
   readonly subjectCount: number;
   readonly requestPercent: number;
   readonly seconds: number;
@@ -81,14 +86,22 @@ export interface LoadStep {
   /** The longest time for which a process of the generator did not run. Latencies and the gap include it. */
   readonly generatorPauseMillis: number;
   /** The longest time for which one of the generator's processes received no message. */
-  readonly gapMillis: number;
-  /** When that gap began, from the start of the step. */
-  readonly gapAtSeconds: number;
+  readonly messageGap: Gap;
+  /** The same for responses. Its length is 0 if there were no requests. */
+  readonly responseGap: Gap;
   readonly reconnects: readonly ClientReconnect[];
   /** The messages that arrived in each of the equal intervals of `load.seconds`. */
   readonly timeline: readonly LoadInterval[];
   /** The servers of --monitor. */
   readonly servers: readonly ServerUsage[];
+}
+
+export interface Gap {
+  readonly millis: number;
+  /** When it began, from the start of the step. */
+  readonly atSeconds: number;
+  /** Whether traffic had not resumed by the end of the step. `millis` is then a lower bound. */
+  readonly isUnfinished: boolean;
 }
 
 export interface ClientReconnect {

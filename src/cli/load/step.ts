@@ -1,7 +1,7 @@
 // Merges what the generator's processes measured in one step, and decides whether it held, and if not, why.
 
 import { type Measurement, TICK_MILLIS } from "./load-test.ts";
-import type { LoadStep, Workload } from "./report.ts";
+import type { Gap, LoadStep, Workload } from "./report.ts";
 import { countsOf, percentilesOf } from "./tally.ts";
 
 const RATE_REACHED = 0.97;
@@ -17,7 +17,6 @@ export function stepOf(load: Workload, parts: readonly Measurement[]): Omit<Load
   const responses = countsOf(parts.map((part) => part.responses));
   const seconds = highest((part) => part.seconds);
   const interrupted = parts.some((part) => part.interrupted);
-  const gap = parts.reduce((longest, part) => (part.gapMillis > longest.gapMillis ? part : longest));
 
   const hadBacklog = 1000 * (seconds - load.seconds) > backlogMillis(load);
   const isShort = rate !== null && messages.sent + parts.length < RATE_REACHED * rate * load.seconds;
@@ -40,14 +39,18 @@ export function stepOf(load: Workload, parts: readonly Measurement[]): Omit<Load
     processCount: parts.length,
     generatorCpu: highest((part) => part.cpu),
     generatorPauseMillis: highest((part) => part.pauseMillis),
-    gapMillis: gap.gapMillis,
-    gapAtSeconds: gap.gapAtSeconds,
+    messageGap: longestOf(parts.map((part) => part.messageGap)),
+    responseGap: longestOf(parts.map((part) => part.responseGap)),
     reconnects: parts.flatMap((part) => part.reconnects),
-    timeline: gap.timeline.map((_, at) => ({
+    timeline: parts[0]!.timeline.map((_, at) => ({
       received: parts.reduce((sum, { timeline }) => sum + timeline[at]!.received, 0),
       delayMillis: highest(({ timeline }) => timeline[at]!.delayMillis),
     })),
   };
+}
+
+function longestOf(gaps: readonly Gap[]): Gap {
+  return gaps.reduce((longest, gap) => (gap.millis > longest.millis ? gap : longest));
 }
 
 /** The deployment is to blame only if it would also have failed with a generator that is always on time. */

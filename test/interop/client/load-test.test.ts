@@ -41,7 +41,7 @@ async function witnessAt({ clientUrl }: Member) {
   let count = 0;
   connection.subscribe("isthmus.bench.>", { callback: (_, { data }) => void (data.length > 0 && count++) });
   await connection.flush();
-  const flows = (from = count) => until("the load flows", () => count >= from + 20);
+  const flows = (from = count) => until("the load flows", () => count >= from + 20, 30_000);
   return { flows, count: () => connection.flush().then(() => count) };
 }
 
@@ -73,7 +73,7 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     // A busy machine can spoil a step, but that is never the deployment's fault.
     expect(report().sweep!.endedBy).toBeOneOf(["max-rate", "generator"]);
     expect(error).toContain("100 messages/s: p99");
-    expect(readFileSync(page, "utf8")).toContain("<svg");
+    expect(readFileSync(page, "utf8").includes("<svg")).toBe(steps.some(({ held }) => held));
     expect(readFileSync(page, "utf8")).not.toContain("<script");
   });
 
@@ -127,10 +127,21 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     server.process.signal("SIGSTOP");
     await Bun.sleep(1500);
     server.process.signal("SIGCONT");
-    const { messages, gapMillis } = (await run.ended).report().steps[0]!;
-    expect(gapMillis).toBeGreaterThan(1000);
+    const { messages, messageGap } = (await run.ended).report().steps[0]!;
+    expect(messageGap.millis).toBeGreaterThan(1000);
+    expect(messageGap.isUnfinished).toBe(false);
     expect(messages.delayMillis!.p90).toBeGreaterThan(500);
     expect(messages.lost).toBe(0);
+  });
+
+  test("gaps that last until the end of the test are unfinished", async () => {
+    const server = await world.run("server", "2.15", {});
+    const witness = await witnessAt(server);
+    const run = start(`${endsAt(server)} --rate 200 --duration 3 --timeout 2`);
+    await witness.flows();
+    server.process.signal("SIGSTOP");
+    const { text } = await run.ended.finally(() => server.process.signal("SIGCONT"));
+    expect(text).toMatch(/between messages .* at least .* not resumed.*\n.* between responses .* at least/);
   });
 
   test("a pause of the generator counts as latency, but not against the deployment", async () => {
@@ -148,20 +159,23 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     expect(step.generatorPauseMillis).toBeGreaterThan(1000);
   });
 
-  test("with a list of servers, it reconnects to the next one, and says so", async () => {
+  test.each(["SIGKILL", "SIGSTOP"] as const)("after %s, it reconnects to the next server", async (signal) => {
     const [first, second] = await Promise.all([
       world.run("first", "isthmus", {}),
       world.run("second", "isthmus", {}),
     ]);
     const [before, after] = [await witnessAt(first), await witnessAt(second)];
     const list = `${first.clientUrl},${second.clientUrl}`;
-    const run = start(`--from ${list} --to ${list} --rate 200 --duration 1m --json`);
+    // The wait for a frozen server must not depend on --timeout.
+    const run = start(`--from ${list} --to ${list} --rate 200 --duration 1m --timeout 2m --json`);
     await before.flows();
-    first.process.signal("SIGKILL");
-    await after.flows();
+    first.process.signal(signal);
+    await after.flows().finally(() => first.process.signal("SIGKILL"));
     await after.flows();
     process.kill(run.pid, "SIGINT");
-    expect((await run.ended).report().steps[0]!.reconnects).toMatchObject([
+    const { reconnects, responseGap } = (await run.ended).report().steps[0]!;
+    expect(responseGap.millis).toBeGreaterThan(0);
+    expect(reconnects).toMatchObject([
       { end: "from", server: "second" },
       { end: "to", server: "second" },
     ]);
@@ -181,6 +195,7 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     process.kill(-run.pid, "SIGINT");
     const { report, code } = await run.ended.finally(() => server.process.signal("SIGCONT"));
     expect(report()).toMatchObject({
+      interrupted: true,
       sweep: { highestRate: null, endedBy: "interrupt" },
       steps: [{ interrupted: true, messages: { lost: 0 }, responses: { lost: 0 } }],
     });
@@ -235,6 +250,21 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     expect(await run.ended).toMatchObject({ code: 2, error: expect.stringContaining("TLS options") });
   });
 
+  test("a gateway port and a host that is not in the certificate each get their own advice", async () => {
+    const authority = new Authority(world.dir, "bench");
+    const [tls, listen] = [authority.tls("server"), `127.0.0.1:${freePort()}`];
+    await world.run("server", "2.15", { gateway: { name: "east", listen, tls: { ...tls, timeout: 0.5 } } });
+    const other = await world.run("other", "2.15", {
+      tls: authority.tls("other", { names: "DNS:example.com" }),
+    });
+    const [gateway, host] = await Promise.all([
+      start(`--from ${listen} --to ${listen}`).ended,
+      start(`${endsAt(other)} --tlsca ${authority.certificate}`).ended,
+    ]);
+    expect(gateway.error).toContain("check that this is a client port and not a gateway port");
+    expect(host.error).toContain("the URL's host must be a name or address in the server's certificate");
+  });
+
   test("a login is not sent to a server for which it was not meant", async () => {
     const server = await world.run("server", "2.15", {});
     const address = server.clientUrl.slice("nats://".length);
@@ -269,6 +299,8 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
       ["--max-rate 5", "add --sweep"],
       ["--sweep --rate max", "a sweep begins at --rate"],
       ["--sweep --duration 5m", "must be less than --max-duration"],
+      ["--p99 50", "use --p99 <duration>, such as 50ms"],
+      ["--rate 10k", "such as 10000"],
       ["--p99 1ms", "--p99 must be at least 5ms"],
     ] as const) {
       const { error, code } = await start(`${endsAt(server)} ${flags}`).ended;

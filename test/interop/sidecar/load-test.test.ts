@@ -188,7 +188,7 @@ describeWith("isthmus bench with the logins of the nats command", ["2.15"], () =
       `${tls["key_file"]}`,
     ];
     expect(await outcome(config, [...flags, "--tlsca", authority.certificate])).toStartWith("OK");
-    expect(await outcome(config, flags)).toMatch(/TLS with .* failed .* check --tlsca/);
+    expect(await outcome(config, flags)).toMatch(/TLS with .* failed .* check --from-tlsca/);
   });
 
   test.each(["from", "to"])("the TLS options of --%s do not apply to the other end", async (end) => {
