@@ -12,8 +12,8 @@ import { type BoxResult, reportOf } from "./results.ts";
 import { askAll, measure, type Side, startSide, warmUpInTurn } from "./rounds.ts";
 import { SWEEP_NAME, sweep } from "./sweep.ts";
 
-/** For each load. A full suite then warms up further before each one. */
-const WARM_UP_MILLIS = 4_000;
+/** For each load and system. A full suite then warms up further before each load. */
+const FIRST_WARM_UP_MILLIS = 2_000;
 
 const LAYOUTS = [
   { layout: "One box", boxCount: 1 },
@@ -41,12 +41,13 @@ export async function run(options: SuiteOptions): Promise<Report> {
     await askAll(sides, ({ entries }) => ({ entries }));
     progress(`box: ${layout}: warming up`);
     const loads = chosen.flatMap(({ load }) => load ?? []);
-    await warmUpInTurn(sides, loads, Math.min(WARM_UP_MILLIS, 2 * warmUpMillisOf(options)));
+    const failed = await warmUpInTurn(sides, loads, Math.min(FIRST_WARM_UP_MILLIS, warmUpMillisOf(options)));
     const result: BoxResult = { layout, network: network.kind, loads: [], sweeps: [] };
     results.push(result);
     for (const { name, load } of chosen) {
       progress(`box: ${name}`);
       try {
+        if (load !== null && failed.has(load)) throw failed.get(load);
         if (load !== null) result.loads.push(await measure(sides, load, options));
         else for (const side of sides) result.sweeps.push(await sweep(side, network, options));
       } catch (error) {

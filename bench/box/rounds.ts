@@ -73,22 +73,23 @@ export async function measure(
 }
 
 /**
- * Runs the loads briefly in turn, again and again, for `millis` per load. The JIT compiler then knows all of
- * them when it optimizes a function, and need not discard its work when the load changes. nats-server has no
- * such compiler and gets one pass. A load that fails here is reported when it is measured.
+ * Runs the loads briefly in turn, again and again. The JIT compiler then knows all of them when it optimizes
+ * a function, and need not discard its work when the load changes. `millis` is the time for each load and
+ * system, but nats-server has no such compiler, so it gets one pass and leaves its time to Isthmus.
+ * Returns the error of each load that has failed.
  */
-export async function warmUpInTurn(
-  sides: readonly Side[],
-  loads: readonly Load[],
-  millis: number,
-): Promise<void> {
+export async function warmUpInTurn(sides: readonly Side[], loads: readonly Load[], millis: number) {
+  const failures = new Map<Load, Error>();
   for (const side of sides) {
-    const until = performance.now() + (side.system.isNats ? 0 : millis * loads.length);
-    do
-      for (const load of loads)
-        await ask(side, warmUpOrder(load, Math.min(millis, TURN_MILLIS))).catch(() => {});
-    while (performance.now() < until);
+    const until = performance.now() + (side.system.isNats ? 0 : 2 * millis * loads.length);
+    do {
+      for (const load of loads.filter((each) => !failures.has(each)))
+        await ask(side, warmUpOrder(load, Math.min(millis, TURN_MILLIS))).catch((error) =>
+          failures.set(load, error),
+        );
+    } while (performance.now() < until && failures.size < loads.length);
   }
+  return failures;
 }
 
 function warmUpOrder(load: Load, millis: number): Order {

@@ -1,5 +1,6 @@
 // Finds the highest rate from an edge server through the box to the region, with `isthmus bench --sweep`.
 
+import { isSpoiled } from "../../src/cli/load/render.ts";
 import type { LoadReport, SweepResult } from "../../src/cli/load/report.ts";
 import type { Network } from "../../test/lab/network.ts";
 import { loopback } from "../../test/lab/ports.ts";
@@ -54,7 +55,7 @@ export async function sweep(side: Side, network: Network, options: SuiteOptions)
     throw new Error(`with ${system}, ${problems.join("; ")}`);
   // If a step was repeated, the last attempt counts.
   const latencies = new Map<number, number>();
-  for (const { rate, messages } of steps)
+  for (const { rate, messages } of steps.filter((step) => !isSpoiled(step)))
     if (messages.delayMillis !== null) latencies.set(rate!, messages.delayMillis.p99);
   return { ...result!, system, points: [...latencies].sort(([a], [b]) => a - b), peakCores: meter.peak };
 }

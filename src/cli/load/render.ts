@@ -135,7 +135,7 @@ function hadOutage({ reconnects, messages, responses, messageGap, responseGap }:
 }
 
 /** The latency of such a step says nothing about the deployment. */
-function isSpoiled({ limitedBy }: LoadStep): boolean {
+export function isSpoiled({ limitedBy }: LoadStep): boolean {
   return limitedBy === "generator" || limitedBy === "machine";
 }
 
