@@ -1,7 +1,7 @@
 // What the report of a load test says about gaps, limits and interruptions, as text and as a page.
 
 import { expect, test } from "bun:test";
-import { reportHtml, reportText } from "../../src/cli/load/render.ts";
+import { problemsOf, reportHtml, reportText } from "../../src/cli/load/render.ts";
 import type { LoadReport, LoadStep, SweepResult } from "../../src/cli/load/report.ts";
 
 const COUNTS = {
@@ -145,4 +145,9 @@ test("a missing CPU figure has its reason", () => {
   const servers = [{ ...BOX, cpu: null, cpuMicrosPerMessage: null, memoryBytes: 1 << 20 }];
   expect(reportText(report([step(1000, { servers })]))).toContain("Sampling begins 2 s into a step.");
   expect(reportText(report([step(1000)]))).not.toContain("Sampling");
+});
+
+test("a sweep that is interrupted in its first step does not say that the rate failed", () => {
+  const sweep = { budgetMillis: 100, highestRate: null, endedBy: "interrupt" } as const;
+  expect(problemsOf([step(1000, { held: false, interrupted: true })], sweep)).toEqual(["no step completed"]);
 });

@@ -86,9 +86,10 @@ export async function openEndpoint(
   const name = nameOf(url);
   const isWebSocket = url.protocol.startsWith("ws");
   // The client library would ignore them, and so trust other authorities, or send the login in plain text.
-  if (isWebSocket && (flags.tlsca ?? flags.tlscert ?? flags.tlskey) !== undefined) {
+  if (isWebSocket && (flags.tlsca ?? flags.tlscert ?? flags.tlskey ?? flags.tlsfirst) !== undefined) {
     throw new Error(
-      `the TLS options are not supported for ${name}; use the server's client port with tls://`,
+      `the TLS options are not supported for ${name}; use the server's client port with tls://, ` +
+        "or remove them from the command, the environment and the NATS context",
     );
   }
   try {

@@ -25,7 +25,8 @@ export class ServerMonitor {
     if (
       varz === null ||
       !/^https?:$/.test(varz.protocol) ||
-      /@/.test(varz.pathname + varz.search + varz.hash)
+      /@/.test(varz.pathname + varz.search + varz.hash) ||
+      /@.*,.*@/.test(address)
     )
       throw new Error("invalid URL for --monitor; use http://host:port");
     const path = varz.pathname.replace(/\/(?:varz)?$/, "");

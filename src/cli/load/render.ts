@@ -45,7 +45,10 @@ export function problemsOf(steps: readonly LoadStep[], sweep: SweepResult | null
       FAULTS.filter((fault) => counts[fault] > 0).map((fault) => `${count(counts[fault])} ${name} ${fault}`),
     ),
   );
-  if (sweep !== null) return sweep.highestRate === null ? [...faults, "no rate held"] : faults;
+  if (sweep !== null) {
+    if (sweep.highestRate !== null) return faults;
+    return [...faults, steps.some(({ failure }) => failure !== null) ? "no rate held" : "no step completed"];
+  }
   if (steps.length === 0) return ["nothing measured"];
   if (steps[0]!.failure === "latency") return ["latency budget exceeded"];
   return steps[0]!.failure === "rate" ? ["rate not reached"] : faults;

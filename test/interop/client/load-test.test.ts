@@ -218,7 +218,9 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
   test("messages and responses may have the same prefix", async () => {
     const server = await world.run("server", "2.15", {});
     const flags = "--subject load --inbox-prefix load --rate 20 --duration 500ms --json";
-    expect((await start(`${endsAt(server)} ${flags}`).ended).report().problems).toEqual([]);
+    const { messages, responses } = (await start(`${endsAt(server)} ${flags}`).ended).report().steps[0]!;
+    expect([messages, responses]).toMatchObject(Array(2).fill({ lost: 0, duplicated: 0 }));
+    expect(responses.received).toBeGreaterThan(0);
   });
 
   test.each(["--to", "--monitor"])("Ctrl-C does not wait for a silent server at %s", async (flag) => {
@@ -282,6 +284,7 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     const tls = server.clientUrl.replace("nats:", "tls:");
     for (const [flags, message] of [
       [`--monitor http://u:s3cret@${closed}`, `cannot read http://${closed}/varz`],
+      [`--monitor u:s3cret@${closed},u:s3cret@${closed}`, "invalid URL for --monitor"],
       [`--monitor ${server.monitorUrl}/nothing`, "/nothing/varz (status 404)"],
       [`--to ${server.clientUrl},${closed}`, `cannot connect to nats://${closed}`],
       [
