@@ -11,7 +11,7 @@ import type { JsonObject, Member } from "../../test/lab/member.ts";
 import { type Address, type Network, openNetwork } from "../../test/lab/network.ts";
 import { freePorts, loopback, type Ports } from "../../test/lab/ports.ts";
 import type { World } from "../../test/lab/topology/world.ts";
-import { NATS_LINE, natsServer, type System } from "../lib/systems.ts";
+import { NATS_LINE, type System, tunedNatsServer } from "../lib/systems.ts";
 import { PASSWORD } from "../sidecar/regions.ts";
 import { EDGE_COUNT, type Entries, USER } from "./loads.ts";
 
@@ -29,12 +29,6 @@ const SHARED = {
   system_account: "SYS",
 };
 const COMPRESSION = { compression: "s2_fast" };
-
-/** With one scheduler thread, nats-server needs the least CPU time for these loads. */
-export function tunedNatsServer(): System {
-  const system = natsServer();
-  return { ...system, command: ["env", "GOMAXPROCS=1", ...system.command] };
-}
 
 /** A deployment pauses while the others have their turn. TCP must not begin each round with a slow start. */
 export async function openWan(): Promise<Network> {

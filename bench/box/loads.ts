@@ -29,6 +29,8 @@ export interface Load {
 
 const BURSTS = { burst: 100 };
 
+export const EDGE_MESSAGES = load("Edges send 5,000 messages per second", "edgeMessage", "message", 5_000);
+
 export const LOADS: readonly Load[] = [
   load(`A feed of 300 messages per second to ${EDGE_COUNT} edges`, "feed", "message", 300, {
     warmUpPerSecond: 900,
@@ -41,7 +43,7 @@ export const LOADS: readonly Load[] = [
     BURSTS,
   ),
   load("The same bursts, with a different half for each edge", "dividedFeed", "message", 2_000, BURSTS),
-  load("Edges send 5,000 messages per second", "edgeMessage", "message", 5_000),
+  EDGE_MESSAGES,
   load("Edges send 2,000 requests per second", "edgeRequest", "request", 2_000),
   load("Clients send 2,000 requests per second", "clientRequest", "request", 2_000),
   load("Edges send 500 requests per second, each with its own inbox", "requestWithOwnInbox", "request", 500, {

@@ -64,13 +64,22 @@ function answerOf(result: BoxResult): AnsweredQuestion {
   const rows = loads.map(cpuRow);
   const last = loads.at(-1)?.figures;
   if (last !== undefined)
-    rows.push(ratioOf("Memory after these loads", "MiB", "lower", last[0]!.memoryMib, last[1]!.memoryMib));
+    rows.push(
+      ratioOf(
+        "Memory after these loads and the warm-up",
+        "MiB",
+        "lower",
+        last[0]!.memoryMib,
+        last[1]!.memoryMib,
+      ),
+    );
   if (sweeps.length > 1) rows.push(sweepRow(sweeps[0]!, sweeps[1]!));
   const setup =
     `${layout} between a remote region, ${EDGE_COUNT} edge servers and ${CLIENT_COUNT} clients, with TLS ` +
-    "on every connection and S2 compression to the edges. The region and the edges are each a round trip of " +
+    "on its connections and S2 compression to the edges. The region and the edges are each a round trip of " +
     `${ROUND_TRIP_MILLIS} ms away, and messages are JSON of ${PAYLOAD_BYTES} bytes. The baseline is a ` +
-    "nats-server in the box's place, with GOMAXPROCS=1, which lowers its CPU time.";
+    "nats-server in the box's place, with GOMAXPROCS=1, which lowers its CPU time and limits it to one " +
+    "core, as Isthmus is.";
   const notes = [...sweeps.slice(0, 2).map(sweepText), ...caveats(result)];
   return { question: "What does a box carry?", setup, rows, notes };
 }
@@ -94,10 +103,11 @@ function loadRows({ load, figures }: LoadResult): string[][] {
   ]);
 }
 
-/** Two rates have a ratio only if a box's CPU limited one of them. */
+/** Two rates have a ratio only if both sweeps found their limit, and a box's CPU was one of the limits. */
 function sweepRow(nats: Sweep, ours: Sweep): Ratio {
   const row = ratioOf(SWEEP_NAME, "/s", "higher", nats.highestRate, ours.highestRate);
-  return isSaturated(nats) || isSaturated(ours) ? row : { ...row, ratio: null, isLimitedByMachine: true };
+  const foundLimits = [nats, ours].every(({ endedBy }) => endedBy === "latency" || endedBy === "rate");
+  return foundLimits && [nats, ours].some(isSaturated) ? row : { ...row, ratio: null, isInconclusive: true };
 }
 
 function isSaturated({ peakCores }: Sweep): boolean {

@@ -16,7 +16,8 @@ const BUDGET_MILLIS = 200;
 export const SWEEP_NAME = `The highest rate from one edge with a p99 latency of at most ${BUDGET_MILLIS} ms`;
 
 const FIRST_RATE = 2_000;
-const QUICK = { seconds: "1", stepCount: 10 };
+const START_SECONDS = 5;
+const QUICK = { seconds: "1", stepCount: 7 };
 const FULL = { seconds: "3", stepCount: 20 };
 
 export interface Sweep extends SweepResult {
@@ -39,7 +40,7 @@ export async function sweep(side: Side, network: Network, options: SuiteOptions)
     p99: `${BUDGET_MILLIS}ms`,
     rate: FIRST_RATE,
     duration: `${seconds}s`,
-    "max-duration": `${Math.ceil(stepCount * seconds)}s`,
+    "max-duration": `${Math.ceil(START_SECONDS + stepCount * seconds)}s`,
   };
   const args = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, `${value}`]);
   const command = [...network.enter, ...isthmus().command, "bench", "--sweep", "--json", ...args];
@@ -51,7 +52,8 @@ export async function sweep(side: Side, network: Network, options: SuiteOptions)
   const system = side.system.title;
   if (output === "") throw new Error(`with ${system}, ${errors.trim().split("\n").at(-1)}`);
   const { steps, sweep: result, problems } = JSON.parse(output) as LoadReport;
-  if (result!.endedBy === "interrupt" || (result!.endedBy === "loss" && !side.system.isNats))
+  const hasLost = steps.some(({ failure }) => failure === "loss");
+  if (result!.endedBy === "interrupt" || (hasLost && !side.system.isNats))
     throw new Error(`with ${system}, ${problems.join("; ")}`);
   // If a step was repeated, the last attempt counts.
   const latencies = new Map<number, number>();

@@ -19,8 +19,8 @@ export interface Ratio {
   readonly baseline?: "gateways";
   /** The figures count some of this many messages or calls, as in "50 of 98". */
   readonly outOf?: Both<number>;
-  /** Neither system was the bottleneck, so the figures do not show which one is better. */
-  readonly isLimitedByMachine?: true;
+  /** Something other than the systems limited the figures, so they do not show which one is better. */
+  readonly isInconclusive?: true;
 }
 
 export function ratioOf(

@@ -49,6 +49,12 @@ export function natsServer(): System {
   return { title: `nats-server ${found.version}`, isNats: true, command: [found.path] };
 }
 
+/** With one scheduler thread, nats-server needs the least CPU time, and has one core as Isthmus does. */
+export function tunedNatsServer(): System {
+  const system = natsServer();
+  return { ...system, command: ["env", "GOMAXPROCS=1", ...system.command] };
+}
+
 export function whyNoNats(): string | undefined {
   return whyMissing(NATS_LINE);
 }
@@ -59,12 +65,12 @@ export interface Pair {
   readonly isthmus: System;
 }
 
-/** Both systems, bound to the same core. There one scheduler thread is nats-server's best setting. */
+/** Both systems, bound to the same core. */
 export function oneCorePair({ isthmus: [path], env }: Pick<SuiteOptions, "isthmus" | "env">): Pair {
   const core = onCores(pinning()?.system);
-  const [nats, ours] = [whyNoNats() === undefined ? natsServer() : null, withJitLog(isthmus(path, env))];
+  const [nats, ours] = [whyNoNats() === undefined ? tunedNatsServer() : null, withJitLog(isthmus(path, env))];
   return {
-    nats: nats && { ...nats, command: [...core, "env", "GOMAXPROCS=1", ...nats.command] },
+    nats: nats && { ...nats, command: [...core, ...nats.command] },
     isthmus: { ...ours, command: [...core, ...ours.command] },
   };
 }

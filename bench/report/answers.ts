@@ -44,9 +44,9 @@ export function valueText(row: Ratio, system: "nats" | "isthmus"): string {
   return row.unit.startsWith("/") ? figure + row.unit : `${figure} ${row.unit}`;
 }
 
-export function verdictOf({ ratio, ratios, nats, isthmus, better, isLimitedByMachine }: Ratio): Verdict {
-  if (isLimitedByMachine) return { winner: null, text: "machine is the limit", range: "" };
-  if (nats === null || isthmus === null) return { winner: null, text: "not compared", range: "" };
+export function verdictOf({ ratio, ratios, nats, isthmus, better, isInconclusive }: Ratio): Verdict {
+  if (isInconclusive || nats === null || isthmus === null)
+    return { winner: null, text: "not compared", range: "" };
   if (ratio === null && nats === isthmus) return { winner: null, text: "the same", range: "" };
   const isSplit = ratios !== null && ratios.min < 1 / FACTOR_MIN && ratios.max > FACTOR_MIN;
   if (isSplit || (ratio !== null && factorOf(ratio) === "1.0")) {

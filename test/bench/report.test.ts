@@ -207,12 +207,7 @@ test.each<[string, string, string, Ratio]>([
   ["better", "50 of 98", "0 of 1,098", { ...rowOf(50, 0), ...OUT_OF }],
   ["worse", "0 of 98", "3 of 1,098", { ...rowOf(0, 3), ...OUT_OF }],
   ["the same", "0 of 98", "0 of 1,098", { ...rowOf(0, 0), ...OUT_OF }],
-  [
-    "machine is the limit",
-    "20.0 µs",
-    "10.0 µs",
-    { ...rowOf(20, 10), ratio: null, isLimitedByMachine: true } as const,
-  ],
+  ["not compared", "20.0 µs", "10.0 µs", { ...rowOf(20, 10), ratio: null, isInconclusive: true } as const],
   ["not compared", "–", "10.0 µs", rowOf(null, 10)],
 ])("a row says %p for %p against %p", (verdict, baseline, isthmus, row) => {
   expect(tablesOf(answerOf(row))[0]![1]).toEqual([row.name, baseline, isthmus, verdict]);
