@@ -46,7 +46,7 @@ export function answerOf(results: readonly MixResult[], notes: readonly string[]
     question: "What do sidecars cost?",
     setup:
       "Two clusters exchange JSON messages through a sidecar each, with TLS and a round trip of " +
-      `${VARIANTS.default.roundTripMillis} ms. The first baseline has a nats-server in each sidecar's place, and ` +
+      `${VARIANTS.default.roundTripMillis} ms. The first baseline has a nats-server with GOMAXPROCS=1 in each sidecar's place, and ` +
       "the second has plain gateways and no sidecars. Only Isthmus compresses the link.",
     rows: ROWS.flatMap((row) => ratioOf(shown, row) ?? []),
     notes: [

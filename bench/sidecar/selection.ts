@@ -2,7 +2,7 @@
 
 import { parse } from "yaml";
 import { checkOnly, positive, type SuiteOptions } from "../lib/report.ts";
-import { isthmus, natsServer, withJitLog } from "../lib/systems.ts";
+import { isthmus, natsServer, tunedNatsServer, withJitLog } from "../lib/systems.ts";
 import { warmUpMillisOf } from "../lib/warm-up.ts";
 import { MIXES, type Mix, VARIANTS, type Variant } from "./mixes.ts";
 import type { Middle } from "./path.ts";
@@ -51,8 +51,8 @@ function middlesOf({ isthmus: paths, env, set, system = "gateways,nats,isthmus" 
       keys: parse(set ?? "{}"),
     }),
   );
-  const nats: Middle = { ...ours[0]!, ...natsServer(), title: "nats-server as sidecar", keys: {} };
-  const gateways: Middle = { ...nats, title: "plain gateways", isPlain: true };
+  const nats: Middle = { ...ours[0]!, ...tunedNatsServer(), title: "nats-server as sidecar", keys: {} };
+  const gateways: Middle = { ...nats, ...natsServer(), title: "plain gateways", isPlain: true };
   return named("--system", { gateways: [gateways], nats: [nats], isthmus: ours }, system).flat();
 }
 
