@@ -27,7 +27,7 @@ ${Object.entries(SUITES)
 options
   --quick           fewer cases, shorter rounds and short warm-ups, as without SUITE
   --only TEXT       only cases whose name contains TEXT; -> stands for →. If none does, it lists them
-  --warm-up N       the longest warm-up of each system in seconds
+  --warm-up N       the longest warm-up for each case and system, in seconds
                     (default ${WARM_UP_SECONDS.full}, or ${WARM_UP_SECONDS.quick} with --quick)
   --markdown        prints the tables as Markdown
   --json            prints the report as JSON
@@ -80,6 +80,8 @@ async function main(args: string[]): Promise<number> {
     only: (values.only ?? "").replaceAll("->", "→"),
   };
   checkSuites(positionals);
+  if (isDefault && options.only !== "")
+    throw new Error("--only selects cases of a suite, so name the suite too");
   warmUpMillisOf(options);
   if (whyMissing(NATS_LINE) !== undefined) await buildNatsServer();
   const run = new Run(isDefault ? DEFAULT_SUITES : positionals, options);

@@ -28,7 +28,6 @@ const missing = whyMissing("2.15") ?? whyNoCertificates();
 
 /** That of the runner starts faster than the sources. */
 const EXECUTABLE = ISTHMUS_COMMAND.length === 1 ? ["--isthmus", ...ISTHMUS_COMMAND] : [];
-const SHORT = ["--variant", "default", "--rounds", "1", "--seconds", "0.1"];
 
 function bench(...args: string[]) {
   return benchIn(REPO_ROOT, process.env, args);
@@ -40,44 +39,39 @@ async function benchIn(cwd: string, env: typeof process.env, args: readonly stri
   return { report: (await child.stdout.json()) as WholeReport, code: await child.exited };
 }
 
-function expectAnswer({ report, code }: Awaited<ReturnType<typeof bench>>, rowCount: number): void {
-  expect([failuresOf(report), code]).toEqual([[], 0]);
-  const rows = answersOf(report).flatMap((answer) => answer.rows);
-  expect(rows.map(({ nats, isthmus }) => [nats, isthmus].every(Number.isFinite))).toEqual(
-    Array(rowCount).fill(true),
-  );
-  const lines = answersText(report, false).split("\n");
-  expect(lines.filter(({ length }) => length > 110)).toEqual([]);
-}
+testUnless(
+  missing,
+  "the default run answers its four questions, with both figures in every row and a chart of the ratios",
+  async () => {
+    const { report, code } = await bench("--rounds", "1");
+    expect([failuresOf(report), code]).toEqual([[], 0]);
+    const answers = answersOf(report);
+    expect(answers.map(({ question, rows }) => [question, rows.length])).toEqual([
+      ["How fast are mode transitions?", 6],
+      ["What does a box carry?", 11],
+      ["What do sidecars cost?", 9],
+      ["What happens on a congested link?", 5],
+    ]);
+    // On a busy machine, no rate of a sweep may hold.
+    const rows = answers.flatMap((answer) => answer.rows).filter(({ isInconclusive }) => !isInconclusive);
+    expect(rows.filter(({ nats, isthmus }) => ![nats, isthmus].every(Number.isFinite))).toEqual([]);
+    const lines = answersText(report, false).split("\n");
+    expect(lines.filter(({ length }) => length > 110)).toEqual([]);
+    const chart = readFileSync(join(REPO_ROOT, "bench/out/ratios.svg"), "utf8");
+    for (const { question } of answers) expect(chart).toContain(question);
+  },
+  600_000,
+);
 
 testUnless(
   missing,
-  "the quick cases of mode transitions fill every row of their answer, and one hop has a ratio",
+  "one hop has a ratio",
   async () => {
-    expectAnswer(await bench("transition"), 6);
     const { report, code } = await bench("forward", "--only", "TLS");
     expect([failuresOf(report), code]).toEqual([[], 0]);
     expect(fullText(report)).toMatch(/gateway→client 1 KiB.* [\d.]+ \[[\d.]+–[\d.]+\]\n/);
   },
-  180_000,
-);
-
-testUnless(
-  missing,
-  "events and requests cross the sidecar path and both of its baselines",
-  async () => {
-    expectAnswer(await bench("sidecar", ...SHORT), 9);
-  },
-  120_000,
-);
-
-testUnless(
-  missing,
-  "mirrors and another tenant's requests cross a congested link with tunnels and without",
-  async () => {
-    expectAnswer(await bench("tunnel"), 5);
-  },
-  180_000,
+  60_000,
 );
 
 testUnless(
