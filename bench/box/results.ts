@@ -78,8 +78,8 @@ function answerOf(result: BoxResult): AnsweredQuestion {
     `${layout} between a remote region, ${EDGE_COUNT} edge servers and ${CLIENT_COUNT} clients, with TLS ` +
     "on its connections and S2 compression to the edges. The region and the edges are each a round trip of " +
     `${ROUND_TRIP_MILLIS} ms away, and messages are JSON of ${PAYLOAD_BYTES} bytes. The baseline is a ` +
-    "nats-server in the box's place, with GOMAXPROCS=1, which lowers its CPU time and limits it to one " +
-    "core, as Isthmus is.";
+    "nats-server in the box's place, with GOMAXPROCS=1, which lowers its CPU time and gives it one " +
+    "core, like Isthmus.";
   const notes = [...sweeps.slice(0, 2).map(sweepText), ...caveats(result)];
   return { question: "What does a box carry?", setup, rows, notes };
 }

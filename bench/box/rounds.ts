@@ -13,7 +13,7 @@ import { Worker } from "../lib/worker.ts";
 import { type Deployment, deploy } from "./deployment.ts";
 import type { Load, Order, Round } from "./loads.ts";
 
-const QUICK = { rounds: "3", seconds: "0.8" };
+const QUICK = { rounds: "3", seconds: "0.7" };
 const FULL = { rounds: "5", seconds: "3" };
 const TURN_MILLIS = 300;
 

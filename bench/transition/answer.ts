@@ -3,9 +3,8 @@
 import type { Ratio } from "../lib/ratios.ts";
 import type { AnsweredQuestion } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
-import { type CaseResult, livesOf, ratiosOf } from "./figures.ts";
+import { type CaseResult, ratiosOf } from "./figures.ts";
 
-const LIVE = "Live messages while 100,000 subscriptions arrive";
 /** The name of a figure in the full table, and its name in the answer. */
 const NAMES = {
   "receive 1,000×1: transitions":
@@ -15,17 +14,16 @@ const NAMES = {
   "send 100×1,000: lines sent": "Sending 100 accounts with 1,000 subscriptions each: subscriptions sent",
   "send 100×1,000: CPU per line":
     "Sending 100 accounts with 1,000 subscriptions each: CPU time per subscription",
-  "receive 1×100,000, live, new account: live lost during": `${LIVE} for a new account: messages lost`,
-  "receive 1×100,000, live, known account: live p99 during": `${LIVE} for a known account: 99th percentile of the delay`,
+  "receive 1×100,000, live, known account: live p99 during":
+    "Live messages while 100,000 subscriptions arrive: 99th percentile of the delay",
 };
 
 export function answerOf(results: readonly CaseResult[]): AnsweredQuestion {
-  const figures = results.flatMap((result) => ratiosOf(result).map((figure) => ({ result, figure })));
+  const figures = results.flatMap(ratiosOf);
   const rows = Object.entries(NAMES).flatMap(([wanted, name]) =>
     figures
-      .filter(({ figure }) => figure.name === wanted)
-      .map(({ result, figure }): Ratio => {
-        if (figure.unit === "messages") return { ...figure, name, outOf: liveCountsOf(result) };
+      .filter((figure) => figure.name === wanted)
+      .map((figure): Ratio => {
         if (wanted.includes("p99"))
           return { ...figure, ...both((system) => millisOf(figure[system])), name, unit: "ms" };
         return { ...figure, name, unit: figure.better === "higher" ? "/s" : figure.unit };
@@ -36,16 +34,9 @@ export function answerOf(results: readonly CaseResult[]): AnsweredQuestion {
     setup:
       "When a gateway switches an account to interest-only mode, one side sends all of the account's " +
       "subscriptions, and the other side applies them. Isthmus and nats-server take turns on the same core, " +
-      "with TLS. An account is new if the remote gateway has not mentioned it before.",
+      "with TLS.",
     rows,
   };
-}
-
-/** The live messages that were sent during the transition. */
-function liveCountsOf({ samples }: CaseResult) {
-  return both((system) =>
-    livesOf(samples[system]).reduce((sum, { during }) => sum + during.count + during.lost, 0),
-  );
 }
 
 function millisOf(micros: number | null): number | null {

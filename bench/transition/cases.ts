@@ -33,11 +33,12 @@ const FEW_REMOTES = 10;
 const LIVE_REMOTES = 5;
 
 export function transitionCases(quick: boolean): Case[] {
-  const live = [receiving(1, 100_000, "new account"), receiving(1, 100_000, "known account")];
-  if (quick) return [receiving(1_000, 1), receiving(100, 1_000), sending(100, 1_000, FEW_REMOTES), ...live];
+  const live = receiving(1, 100_000, "known account");
+  if (quick) return [receiving(1_000, 1), receiving(100, 1_000), sending(100, 1_000, FEW_REMOTES), live];
   return [
     ...SHAPES.map(([accounts, subjects]) => receiving(accounts, subjects)),
-    ...live,
+    receiving(1, 100_000, "new account"),
+    live,
     ...SHAPES.map(([accounts, subjects]) => sending(accounts, subjects, remotesOf(accounts * subjects))),
     sending(1, 100_000, LIVE_REMOTES, true),
     threshold(20, 1_000),

@@ -172,7 +172,7 @@ function memory(): Row<ReceivingSample> {
   return ["memory per entry", "B", "lower", ({ entryBytes }) => entryBytes];
 }
 
-export function livesOf(sample: unknown): LiveSample[] {
+function livesOf(sample: unknown): LiveSample[] {
   const known = sample as ReceivingSample | SendingSample | null;
   if (known === null) return [];
   return ("rounds" in known ? known.rounds : [known]).flatMap(({ live }) => live ?? []);

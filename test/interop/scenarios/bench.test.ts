@@ -47,7 +47,7 @@ testUnless(
     expect([failuresOf(report), code]).toEqual([[], 0]);
     const answers = answersOf(report);
     expect(answers.map(({ question, rows }) => [question, rows.length])).toEqual([
-      ["How fast are mode transitions?", 6],
+      ["How fast are mode transitions?", 5],
       ["What does a box carry?", 11],
       ["What do sidecars cost?", 9],
       ["What happens on a congested link?", 5],
