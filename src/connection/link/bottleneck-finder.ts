@@ -24,18 +24,17 @@ export class BottleneckFinder {
   /** Number of samples in this period with a backlog, minus the number without one. */
   #backlogs = 0;
 
-  /** If `usesBbr` is true, packet loss is never reported as the cause, because it does not slow BBR down. */
   constructor(
-    private readonly usesBbr: boolean,
     private start: TcpInfo,
     private startedAt: Millis,
   ) {}
 
-  /** Records a sample, and returns the current bottleneck or null. Call it about once a second. */
-  sample(info: TcpInfo, hasBacklog: boolean, now: Millis): Bottleneck | null {
+  /** Records a sample, and returns the current bottleneck or null. Call it about once a second. With
+   *  `usesBbr`, packet loss is never reported as the cause, because it does not slow BBR down. */
+  sample(info: TcpInfo, hasBacklog: boolean, usesBbr: boolean, now: Millis): Bottleneck | null {
     this.#backlogs += hasBacklog ? 1 : -1;
     if (now - this.startedAt < PERIOD_MILLIS) return this.#found;
-    const latest = this.#backlogs > 0 ? this.#ofPeriod(info, now) : null;
+    const latest = this.#backlogs > 0 ? this.#ofPeriod(info, usesBbr, now) : null;
     const cause = latest?.cause ?? null;
     if (latest !== null && cause === this.#found?.cause)
       this.#found = { ...latest, since: this.#found.since };
@@ -47,7 +46,7 @@ export class BottleneckFinder {
     return this.#found;
   }
 
-  #ofPeriod(info: TcpInfo, now: Millis): Bottleneck | null {
+  #ofPeriod(info: TcpInfo, usesBbr: boolean, now: Millis): Bottleneck | null {
     const grown = (count: keyof TcpInfo): number => info[count] - this.start[count];
     const millis = now - this.startedAt;
     const { rttMillis } = info;
@@ -61,7 +60,7 @@ export class BottleneckFinder {
       return { cause: "send buffer", ...figures };
     if (grown("windowLimitedMillis") >= millis * LIMITED_SHARE && roundTripBytes >= WINDOW_BYTES_MIN)
       return { cause: "receive window", ...figures };
-    const isLossy = !this.usesBbr && bytesPerSecond > 0 && retransmitted >= RETRANSMITTED_SHARE;
+    const isLossy = !usesBbr && bytesPerSecond > 0 && retransmitted >= RETRANSMITTED_SHARE;
     return isLossy ? { cause: "packet loss", ...figures } : null;
   }
 }

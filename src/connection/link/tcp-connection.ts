@@ -7,9 +7,15 @@ import type { SocketOptions, TcpInfo } from "../linux/socket-options.ts";
 import type { Session } from "../session/session.ts";
 import { BottleneckFinder } from "./bottleneck-finder.ts";
 
-/** Unlike CUBIC, BBR does not treat a lost packet as congestion, and does not fill the buffers on the
- *  path. */
+/** Unlike CUBIC, BBR does not treat a lost packet as congestion, and does not fill the buffers on the path.
+ *  But about every 10 s, it nearly stops for 200 ms to measure the round trip. So a connection uses it only
+ *  once it is congested, and otherwise has the system's algorithm, as in nats-server. */
 export const BBR = "bbr";
+
+/** BBR takes over after this many seconds in a row with a backlog. */
+const CONGESTED_SECONDS = 3;
+/** The system's algorithm returns after this many seconds without a backlog or a retransmission. */
+const HEALTHY_SECONDS = 60;
 
 /** The weight of the latest sample in a TcpSample's moving averages. */
 const WEIGHT = 0.3;
@@ -19,7 +25,11 @@ export type TcpOptions = Pick<SocketOptions, keyof SocketOptions>;
 /** Do not use it after the socket has closed, because the descriptor may have been reused for another
  *  socket. */
 export class TcpConnection {
-  readonly congestionControl: string;
+  /** Whether BBR has been requested. The system may have refused it. */
+  wantsBbr = false;
+  readonly #systemAlgorithm: string;
+  #congestedSeconds = 0;
+  #healthySeconds = 0;
   readonly #finder: BottleneckFinder;
   #last: TcpInfo;
   /** The session's `sentBytes` at the last check(). */
@@ -33,11 +43,10 @@ export class TcpConnection {
     session: Session,
     now: Millis,
   ) {
-    if (session.prefersBbr) options.setCongestionControl(fd, BBR);
-    this.congestionControl = session.progress.congestionControl = options.congestionControl(fd);
+    this.#systemAlgorithm = session.progress.congestionControl = options.congestionControl(fd);
     this.limitRate(session);
     this.#last = options.tcpInfo(fd);
-    this.#finder = new BottleneckFinder(this.congestionControl === BBR, this.#last, now);
+    this.#finder = new BottleneckFinder(this.#last, now);
   }
 
   get isReset(): boolean {
@@ -57,9 +66,28 @@ export class TcpConnection {
     const info = isIdle && !session.isLongDistance ? before : this.options.tcpInfo(this.fd);
     this.#last = info;
     this.#sentBytes = sentBytes;
-    session.progress.bottleneck = this.#finder.sample(info, (session.egress.queue?.bytes ?? 0) > 0, now);
+    const hasBacklog = (session.egress.queue?.bytes ?? 0) > 0;
+    if (session.prefersBbr)
+      this.#chooseAlgorithm(session, hasBacklog, info.retransmittedBytes > before.retransmittedBytes);
+    const usesBbr = session.progress.congestionControl === BBR;
+    session.progress.bottleneck = this.#finder.sample(info, hasBacklog, usesBbr, now);
     if (session.isLongDistance) session.progress.tcp = this.#sample(before, info);
     return before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
+  }
+
+  #chooseAlgorithm(session: Session, hasBacklog: boolean, hasRetransmitted: boolean): void {
+    this.#congestedSeconds = hasBacklog ? this.#congestedSeconds + 1 : 0;
+    this.#healthySeconds = hasBacklog || hasRetransmitted ? 0 : this.#healthySeconds + 1;
+    const isDue = this.wantsBbr
+      ? this.#healthySeconds >= HEALTHY_SECONDS
+      : this.#congestedSeconds >= CONGESTED_SECONDS;
+    if (!isDue) return;
+    this.wantsBbr = !this.wantsBbr;
+    this.options.setCongestionControl(this.fd, this.wantsBbr ? BBR : this.#systemAlgorithm);
+    session.progress.congestionControl = this.options.congestionControl(this.fd);
+    // Linux stops pacing when the algorithm changes, so the rate limit must be set again.
+    this.#rateMax = 0;
+    this.limitRate(session);
   }
 
   #sample(before: TcpInfo, info: TcpInfo): TcpSample {

@@ -41,7 +41,6 @@ export class ServerLinks {
     if (this.#options === null) return;
     if (session.egress.queue !== null) link.unsentLimit = new UnsentLimit(this.#options, fd, this.clock);
     if (isChecked) link.tcp = new TcpConnection(this.#options, fd, session, now);
-    if (session.prefersBbr) this.#logAlgorithm(session);
   }
 
   #logAlgorithm({ progress: { congestionControl }, log }: Session): void {
@@ -71,6 +70,7 @@ export class ServerLinks {
       this.#dueTimes.set(link, now + CHECK_MILLIS);
       if (link.session.egress.queue?.rateMax) this.#limited.add(link);
       if (!link.isUnauthenticated) check(link, link.session, now);
+      if (tcpOf(link)?.wantsBbr) this.#logAlgorithm(link.session);
     }
   }
 }

@@ -14,7 +14,8 @@ import { LinkProgress } from "../../../src/wan/link-progress.ts";
 
 const COUNTS = ["acknowledgedBytes", "sentBytes", "retransmittedBytes", "bufferLimitedMillis"] as const;
 
-/** Two gateway connections on a kernel that keeps this algorithm. */
+/** Two gateway connections on a kernel whose default is CUBIC, and which answers a request for BBR with this
+ *  algorithm. */
 function linksWith(algorithm: string, isLongDistance = true) {
   const counts = { acknowledgedBytes: 0, sentBytes: 0, retransmittedBytes: 0, bufferLimitedMillis: 0 };
   const state = {
@@ -26,11 +27,14 @@ function linksWith(algorithm: string, isLongDistance = true) {
     bufferBytes: 4e6,
   };
   const rates: number[] = [];
+  const algorithms = new Map<number, string>();
   const options = {
     limitUnsent() {},
     limitRate: (_fd: number, rate: number) => rates.push(rate) > 0,
-    setCongestionControl() {},
-    congestionControl: () => algorithm,
+    setCongestionControl(fd: number, name: string) {
+      algorithms.set(fd, name === "bbr" ? algorithm : name);
+    },
+    congestionControl: (fd: number) => algorithms.get(fd) ?? "cubic",
     sendBufferBytes: () => 0,
     isReset: () => false,
     tcpInfo: mock(() => ({ ...counts, ...state })),
@@ -42,8 +46,8 @@ function linksWith(algorithm: string, isLongDistance = true) {
   const queue = { bytes: 0, rateMax: 0 };
   const egress = { queue, sentBytes: 0, pendingBytes: 0 };
   const keepalive = { pongs: 1 };
-  const [progress] = [new LinkProgress(), new LinkProgress()].map((progress) => {
-    const socket = { fd: 9, write: () => 0, end() {}, terminate() {} };
+  const [progress] = [new LinkProgress(), new LinkProgress()].map((progress, at) => {
+    const socket = { fd: 9 + at, write: () => 0, end() {}, terminate() {} };
     const link = new Link(clock, socket);
     const log = { info: (line: string) => logged.push(line) };
     const prefersBbr = isLongDistance;
@@ -69,10 +73,36 @@ const SOUND = { acknowledgedBytes: 200_000, sentBytes: 200_000 };
 const LOSSY = { ...SOUND, retransmittedBytes: 2_000 };
 
 test("a system that refuses BBR gets one log line with the remedy", () => {
-  expect(linksWith("cubic").logged).toEqual([
-    expect.stringMatching(/cubic.*tcp_bbr.*tcp_allowed_congestion/),
-  ]);
-  expect(linksWith("bbr").logged).toEqual([]);
+  const [refusing, allowing] = [linksWith("cubic"), linksWith("bbr")];
+  refusing.pass(10, SOUND, false);
+  expect(refusing.logged).toEqual([]);
+  for (const { pass } of [refusing, allowing]) pass(10, SOUND);
+  expect(refusing.logged).toEqual([expect.stringMatching(/cubic.*tcp_bbr.*tcp_allowed_congestion/)]);
+  expect(allowing.logged).toEqual([]);
+});
+
+test("a gateway uses BBR from its third second of congestion until it has been healthy for a minute", () => {
+  const { progress, pass } = linksWith("bbr");
+  const after = (seconds: number, growth: Partial<TcpInfo>, hasBacklog: boolean): string => {
+    pass(seconds, growth, hasBacklog);
+    return progress.congestionControl;
+  };
+  expect([after(2, SOUND, true), after(9, LOSSY, false), after(2, SOUND, true)]).toEqual(
+    Array(3).fill("cubic"),
+  );
+  expect([after(1, SOUND, true), after(90, LOSSY, false), after(59, SOUND, false)]).toEqual(
+    Array(3).fill("bbr"),
+  );
+  expect([after(1, SOUND, false), after(3, SOUND, true)]).toEqual(["cubic", "bbr"]);
+});
+
+test("the rate limit is set again after each change of the algorithm", () => {
+  const { queue, rates, pass } = linksWith("bbr");
+  queue.rateMax = 100_000;
+  pass(3, SOUND);
+  rates.length = 0;
+  pass(60, SOUND, false);
+  expect(rates).toEqual([100_000, 100_000]);
 });
 
 test.each([

@@ -114,7 +114,7 @@ async function algorithmsOf(member: Member): Promise<(string | undefined)[]> {
 }
 
 describeUnless(missing, "on a packet network", () => {
-  test("gateways use BBR in both directions; a sidecar's link to its cluster keeps the default", async () => {
+  test("connections that are not congested keep the system's congestion control", async () => {
     await using link = await regions(20, ({ east, west }) => ({
       clusters: [
         { name: "east", kind: "2.15", site: west },
@@ -123,8 +123,10 @@ describeUnless(missing, "on a packet network", () => {
       ],
       links: [{ from: "sidecar", to: "east" }],
     }));
-    expect(await algorithmsOf(link.world.member("sidecar"))).toEqual(["bbr", "bbr", "cubic"]);
-    expect(link.sites.east.run("ss", "-tin", "dst", "198.18.0.0/16").match(/\bbbr wscale/g)).toHaveLength(2);
+    expect(await algorithmsOf(link.world.member("sidecar"))).toEqual(["cubic", "cubic", "cubic"]);
+    expect(link.sites.east.run("ss", "-tin", "dst", "198.18.0.0/16").match(/\bcubic wscale/g)).toHaveLength(
+      3,
+    );
   });
 
   const CAPPED = { max_rate: "256KB", traffic_classes: TRAFFIC_CLASSES };
@@ -147,7 +149,7 @@ describeUnless(missing, "on a packet network", () => {
     await until("the alarm arrives", () => received.bytesBeforeAlarm > 0);
     // Less than half of what was offered had been delivered when the alarm was published.
     expect(received.bytesBeforeAlarm).toBeLessThan(0.75 * offeredBytes);
-    expect(await algorithmsOf(east)).toContain(algorithm);
+    await until(`the link uses ${algorithm}`, async () => (await algorithmsOf(east)).includes(algorithm));
     expect(await kindsOf(east)).not.toContain("no progress");
     expect(east.log).not.toContain("Stale Connection");
 
@@ -179,11 +181,11 @@ describeUnless(missing, "on a packet network", () => {
     });
     const { east } = link;
     expect(await algorithmsOf(east)).toEqual(["cubic", "cubic"]);
-    expect(east.log.match(/does not allow BBR/g)).toHaveLength(1);
     expect(await kindsOf(east)).toEqual([]);
     lose(link.sites.east, 0.02);
     link.offer(600 * KIB);
     await until("it is named", async () => (await kindsOf(east)).includes("packet loss"), 40_000);
+    expect(east.log.match(/does not allow BBR/g)).toHaveLength(1);
   });
 
   test.concurrent.each(["isthmus", "2.15"] as const)(

@@ -39,14 +39,14 @@ async function largeMessagesPass(regions: WanWorld, count: number, everyMillis: 
 }
 
 describeUnless(missing, "at 100 ms", () => {
-  test.concurrent("1 % loss loses no message, and the links use BBR", async () => {
+  test.concurrent("1 % loss loses no message, and the links change to BBR", async () => {
     await using regions = await WanWorld.up();
     lose(regions.west, 0.01);
-    // About 4 Mbit/s after compression; CUBIC would send less than half of it.
-    await largeMessagesPass(regions, 400, 12);
+    // About 8 Mbit/s after compression; CUBIC would send less than a third of it.
+    await largeMessagesPass(regions, 1_200, 6);
     for (const site of [regions.east, regions.west]) {
       const sockets = site.run("ss", "-tin", "not", "dst", site.listenHost, "and", "dst", "198.18.0.0/16");
-      expect(sockets.match(/\b\w+(?= wscale)/g)).toEqual(["bbr", "bbr"]);
+      expect(sockets.match(/\b\w+(?= wscale)/g)).toContain("bbr");
       expect(sockets).toContain("bytes_retrans");
     }
   }, 120_000);
