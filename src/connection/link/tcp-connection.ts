@@ -12,7 +12,7 @@ import { BottleneckFinder } from "./bottleneck-finder.ts";
  *  once it is congested, and otherwise has the system's algorithm, as in nats-server. */
 export const BBR = "bbr";
 
-/** BBR takes over after this many seconds in a row with a backlog. */
+/** BBR takes over after this many seconds in a row with a backlog, or if packet loss is the bottleneck. */
 const CONGESTED_SECONDS = 3;
 /** The system's algorithm returns after this many seconds without a backlog or a retransmission. */
 const HEALTHY_SECONDS = 60;
@@ -28,6 +28,7 @@ export class TcpConnection {
   /** Whether BBR has been requested. The system may have refused it. */
   wantsBbr = false;
   readonly #systemAlgorithm: string;
+  #algorithm: string;
   #congestedSeconds = 0;
   #healthySeconds = 0;
   readonly #finder: BottleneckFinder;
@@ -43,7 +44,8 @@ export class TcpConnection {
     session: Session,
     now: Millis,
   ) {
-    this.#systemAlgorithm = session.progress.congestionControl = options.congestionControl(fd);
+    this.#algorithm = this.#systemAlgorithm = options.congestionControl(fd);
+    session.progress.congestionControl = this.#algorithm;
     this.limitRate(session);
     this.#last = options.tcpInfo(fd);
     this.#finder = new BottleneckFinder(this.#last, now);
@@ -69,8 +71,9 @@ export class TcpConnection {
     const hasBacklog = (session.egress.queue?.bytes ?? 0) > 0;
     if (session.prefersBbr)
       this.#chooseAlgorithm(session, hasBacklog, info.retransmittedBytes > before.retransmittedBytes);
-    const usesBbr = session.progress.congestionControl === BBR;
-    session.progress.bottleneck = this.#finder.sample(info, hasBacklog, usesBbr, now);
+    // A resumed session still has the algorithm of its previous connection.
+    session.progress.congestionControl = this.#algorithm;
+    session.progress.bottleneck = this.#finder.sample(info, hasBacklog, this.#algorithm === BBR, now);
     if (session.isLongDistance) session.progress.tcp = this.#sample(before, info);
     return before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
   }
@@ -80,11 +83,11 @@ export class TcpConnection {
     this.#healthySeconds = hasBacklog || hasRetransmitted ? 0 : this.#healthySeconds + 1;
     const isDue = this.wantsBbr
       ? this.#healthySeconds >= HEALTHY_SECONDS
-      : this.#congestedSeconds >= CONGESTED_SECONDS;
+      : this.#congestedSeconds >= CONGESTED_SECONDS || session.progress.bottleneck?.cause === "packet loss";
     if (!isDue) return;
     this.wantsBbr = !this.wantsBbr;
     this.options.setCongestionControl(this.fd, this.wantsBbr ? BBR : this.#systemAlgorithm);
-    session.progress.congestionControl = this.options.congestionControl(this.fd);
+    this.#algorithm = this.options.congestionControl(this.fd);
     // Linux stops pacing when the algorithm changes, so the rate limit must be set again.
     this.#rateMax = 0;
     this.limitRate(session);

@@ -96,6 +96,22 @@ test("a gateway uses BBR from its third second of congestion until it has been h
   expect([after(1, SOUND, false), after(3, SOUND, true)]).toEqual(["cubic", "bbr"]);
 });
 
+test("a gateway also changes to BBR if lost packets cause a backlog only most of the time", () => {
+  const { progress, pass } = linksWith("bbr");
+  for (let round = 0; round < 10; round++) {
+    pass(2, LOSSY);
+    pass(1, LOSSY, false);
+  }
+  expect([progress.congestionControl, progress.bottleneck]).toEqual(["bbr", null]);
+});
+
+test("a resumed session shows the algorithm of its new connection", () => {
+  const { progress, pass } = linksWith("bbr");
+  progress.congestionControl = "bbr";
+  pass(1, SOUND, false);
+  expect(progress.congestionControl).toBe("cubic");
+});
+
 test("the rate limit is set again after each change of the algorithm", () => {
   const { queue, rates, pass } = linksWith("bbr");
   queue.rateMax = 100_000;
