@@ -48,6 +48,7 @@ const loadsBothCores = matching(
   "test/interop/attacks/exhaustion.test.ts",
   "test/interop/dashboard/super-cluster-size.test.ts",
   "test/interop/examples/demo.test.ts",
+  "test/interop/scenarios/bench*.test.ts",
   "test/interop/scenarios/compare.test.ts",
   "test/interop/scenarios/soak.test.ts",
   "test/interop/tunnel/unauthenticated.test.ts",
@@ -67,7 +68,6 @@ const LONGEST = [
   "test/interop/sidecar/region-failover.test.ts",
   "test/interop/link/consumer-outage.test.ts",
   "test/packaging/release.test.ts",
-  "test/interop/scenarios/bench.test.ts",
   "test/interop/delivery/delivery.test.ts",
   "test/interop/tunnel/failover.test.ts",
   "test/interop/attacks/differential/differential.test.ts",
@@ -77,7 +77,6 @@ const LONGEST = [
   "test/interop/dashboard/page.test.ts",
   "test/interop/tunnel/host.test.ts",
   "test/interop/survey/streams.test.ts",
-  "test/interop/sidecar/region-failover.test.ts",
 ];
 
 const isSample = matching("test/interop/{delivery/delivery,dashboard/live}.test.ts");
