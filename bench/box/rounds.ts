@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import type { Network } from "../../test/lab/network.ts";
 import { World } from "../../test/lab/topology/world.ts";
+import { sum } from "../../test/lab/traffic/delivery.ts";
 import { cpuMicros, memoryOf } from "../../test/lab/usage.ts";
 import { latencyOf } from "../lib/histogram.ts";
 import { positive, type SuiteOptions } from "../lib/report.ts";
@@ -132,8 +133,4 @@ function figuresOf({ system, boxes }: Side, samples: readonly Sample[]): Figures
     p99Millis: latencyOf(samples.map(({ latency }) => latency)).p99 / 1_000,
     memoryMib: sum(boxes.map(({ process }) => memoryOf(process.pid).resident)) / 2 ** 20,
   };
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }

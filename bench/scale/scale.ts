@@ -3,6 +3,7 @@
 
 import { join } from "node:path";
 import { monitor } from "../../test/lab/monitoring/endpoints.ts";
+import { sum } from "../../test/lab/traffic/delivery.ts";
 import { progress } from "../lib/progress.ts";
 import { spreadText } from "../lib/ratios.ts";
 import { positive, type Report, type SuiteOptions, selected } from "../lib/report.ts";
@@ -119,8 +120,4 @@ function textOf({ layout, perSecond, processes }: ScaleResult, isMarkdown: boole
     tableFor(isMarkdown)(HEAD, rows, ["left", "right", "right", "right", "right"]),
     `The busiest process forwarded up to ${percent(largest)} % of the messages.${verdict}`,
   ].join("\n\n");
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0);
 }
