@@ -29,7 +29,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
 };
 
 /** The suites of the default run, in its order. Each answers one question. */
-export const DEFAULT_SUITES = ["transition", "box", "sidecar", "tunnel"];
+export const DEFAULT_SUITES = ["box", "transition", "sidecar", "tunnel"];
 
 /** The suites that can measure Isthmus without a nats-server. */
 const STANDALONE_SUITES = ["transition", "forward"];

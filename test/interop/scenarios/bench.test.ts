@@ -47,8 +47,8 @@ testUnless(
     expect([failuresOf(report), code]).toEqual([[], 0]);
     const answers = answersOf(report);
     expect(answers.map(({ question, rows }) => [question, rows.length])).toEqual([
-      ["How fast are mode transitions?", 5],
       ["What does a box carry?", 11],
+      ["How fast are mode transitions?", 5],
       ["What do sidecars cost?", 9],
       ["What happens on a congested link?", 5],
     ]);
