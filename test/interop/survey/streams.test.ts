@@ -111,6 +111,7 @@ describe.concurrent("a survey while JetStream has no meta leader", () => {
     const { home, west } = await mirrorWithoutQuorum(cluster);
     using _orders = new Steady(west, "orders", 100, "JSON", 500);
     const { causes, unseen } = await survey(home, SECONDS, ["APP"]);
+    expect(await metaGroupAt(home), "the servers have elected a leader").not.toHaveProperty("leader");
     expect(causes.find(({ name }) => name === "COPY")).toMatchObject({ sampled_bytes_per_second: 0 });
     expect(unseen).toContain("stored messages of APP in east (JetStream is unavailable, so try again later)");
   });
@@ -142,13 +143,19 @@ async function mirrorWithoutQuorum(cluster: SuperCluster) {
   };
   await west.client.request("orders", contentOf("JSON", 500, 0));
   await until("the mirror works", async () => (await errorOfRead()) === "", 20_000);
-  // A server that has not joined the meta group yet does not count, so the others could still have a quorum.
-  await electsMetaLeader(["east", "west"].flatMap((region) => cluster.servers(region)));
+  // The meta group grows by one server at a time, and the followers learn its size after the leader. Two
+  // servers that still count three members are a quorum.
+  const servers = ["east", "west"].flatMap((region) => cluster.servers(region));
+  await electsMetaLeader(servers);
+  await until("all servers count four members, and have the leader's log", async () =>
+    (await Promise.all(servers.map(metaGroupAt))).every(
+      ({ leader, cluster_size, replicas = [] }, at) =>
+        cluster_size === 4 && (leader !== servers[at]!.name || replicas.every(({ current }) => current)),
+    ),
+  );
   const repairs = await Promise.all([kill(west.other), kill(east.other)]);
   // A leader without a quorum needs up to 20 s to step down, and until then it can win back a follower.
-  const hasLeader = async (server: Member) =>
-    (await monitor<{ meta_cluster?: { leader?: string } }>(server, "jsz")).meta_cluster?.leader;
-  await until("west has no meta leader", async () => !(await hasLeader(west.holder)), 40_000);
+  await until("west has no meta leader", async () => !(await metaGroupAt(west.holder)).leader, 40_000);
   await until("the meta leader is lost", async () => /unavailable/.test(await errorOfRead()), 40_000);
   const before = crossed(cluster).length;
   await until("the gateways have reconnected", async () => {
@@ -157,6 +164,11 @@ async function mirrorWithoutQuorum(cluster: SuperCluster) {
   });
   const restoreQuorum = () => Promise.all(repairs.map((repair) => repair()));
   return { home: east.holder, east: east.client, west: west.client, restoreQuorum };
+}
+
+async function metaGroupAt(server: Member) {
+  type Group = { leader?: string; cluster_size: number; replicas?: { current: boolean }[] };
+  return (await monitor<{ meta_cluster: Group }>(server, "jsz")).meta_cluster;
 }
 
 async function surveysMirrorAndEvents(kind: (typeof OLD_LINES)[number] | "2.15"): Promise<void> {
