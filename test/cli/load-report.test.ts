@@ -12,7 +12,7 @@ const COUNTS = {
   reordered: 0,
   delayMillis: { p50: 2, p90: 3, p99: 4, p999: 5, max: 6 },
 };
-const BOX = { url: "http://gw-1:8222", name: "gw-1", version: "isthmus 0.9.0", missedSamples: 0 };
+const BOX = { url: "http://gw-1:8222", name: "gw-1", version: "isthmus 0.10.0", missedSamples: 0 };
 const BUSY = { held: false, failure: "latency", limitedBy: "machine" } as const;
 const OUTAGE = { millis: 7475, atSeconds: 2.5, isUnfinished: true };
 
@@ -45,7 +45,7 @@ function report(steps: readonly LoadStep[], more: Partial<LoadReport> = {}): Loa
   const end = { url: "nats://gw-1:4222", name: "gw-1", version: "2.15.4" };
   return {
     date: "2026-01-02T03:04:05.000Z",
-    version: "0.9.0",
+    version: "0.10.0",
     machine: { cpuModel: "Example CPU", coreCount: 8 },
     from: end,
     to: end,
@@ -73,7 +73,7 @@ function sweep(steps: readonly LoadStep[], highestRate: number, endedBy: SweepRe
 }
 
 /** The part of the page before its head. */
-const summaryOf = (whole: LoadReport): string => reportHtml(whole).split("isthmus bench 0.9.0")[0]!;
+const summaryOf = (whole: LoadReport): string => reportHtml(whole).split("isthmus bench 0.10.0")[0]!;
 
 test("the head names the generator's machine and the announced version, and counts subjects by process", () => {
   const text = reportText(report([step(1000, { processCount: 2 })]));
@@ -117,7 +117,7 @@ test("an interrupted test ends by saying so, and does not claim its planned dura
 
 test("the page opens with the servers' usage at the highest rate that held", () => {
   const summary = summaryOf(sweep([step(1000), step(2000), step(4000, BUSY)], 2000, "generator"));
-  expect(summary).toContain("<td>gw-1 (isthmus 0.9.0)</td><td>20%</td><td>100</td><td>20.0</td>");
+  expect(summary).toContain("<td>gw-1 (isthmus 0.10.0)</td><td>20%</td><td>100</td><td>20.0</td>");
   expect(summary).not.toMatch(/<td>[14]0%|longest gap/);
 });
 

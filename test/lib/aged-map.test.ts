@@ -11,7 +11,7 @@ test("a replaced entry becomes the newest, and only its new size counts", () => 
   expect([map.size, map.oldest, map.delete("b"), map.delete("a")]).toEqual([1, 2, false, true]);
 });
 
-// Deleted keys lengthen their hash chain. With them, a million subscriptions took five times as long.
+// Deleted keys lengthen their hash chain. With them, each replacement would take longer than the last.
 test("replacing an entry deletes no key of the underlying Map", () => {
   const map = new AgedMap<number, number>(2, () => 0);
   map.set(1, 1);

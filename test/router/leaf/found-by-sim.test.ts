@@ -1,4 +1,4 @@
-// Errors found by the simulation, each reduced to the shortest steps.
+// Rare sequences of events from the simulation, each reduced to the shortest steps.
 
 import { expect, test } from "bun:test";
 import { hash6 } from "../../../src/lib/digest.ts";

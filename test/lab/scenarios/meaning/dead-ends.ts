@@ -40,7 +40,7 @@ export function withUsableFlags(site: Site, sites: readonly Site[], steps: reado
   const isLost = ({ path, operation }: JetStreamStep): boolean =>
     site.gateway !== undefined && path === "import" && /consumer|worker/.test(operation);
   // With nats-servers as its sidecars, a push consumer can deliver a message three times after one NAK, where
-  // it delivers it once with Isthmus. This was seen in an account whose acknowledgements its cluster imports.
+  // it delivers it once with Isthmus. This happens in an account whose acknowledgements its cluster imports.
   const hasSidecars = sites.some(({ name }) => name.startsWith(`${site.name}/`));
   const isRepeated = ({ path, operation, owner }: JetStreamStep): boolean =>
     hasSidecars &&
