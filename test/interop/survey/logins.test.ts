@@ -69,7 +69,7 @@ describe.concurrent("isthmus survey", () => {
         stdout: "ignore",
       }).exited;
     }
-    const guide = blocksOf(sectionOf(readPage("docs/tutorials/tunnel.md"), "Would Isthmus help?"))[0]!
+    const guide = blocksOf(sectionOf(readPage("docs/how-to/survey.md"), "Run the survey"))[0]!
       .text.trim()
       .split(" ")
       .slice(2);

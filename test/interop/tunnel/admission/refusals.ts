@@ -1,5 +1,4 @@
-// Configurations that a tunnel refuses, by the item of docs/explanation/tunnel-differences.md that lists
-// them.
+// Configurations that a tunnel refuses, as "What is refused" in docs/explanation/tunnel-differences.md says.
 
 import { appendFileSync, readFileSync } from "node:fs";
 import { Authority, type Certified, withUnknownKey } from "../../../lab/certificates.ts";
@@ -50,7 +49,7 @@ const ANY_PURPOSE = "extendedKeyUsage=anyExtendedKeyUsage";
 const IP_RANGE = "nameConstraints=permitted;IP:127.0.0.0/255.0.0.0";
 const CONSTRAINED = "has name constraints for something other than DNS names";
 
-/** Each key is the beginning of an item in the section "What is refused". */
+/** Each key names a kind of refusal. */
 export const REFUSALS: Readonly<Record<string, readonly Row[]>> = {
   "Syntax that nats-server misreads": [
     ["not a number; suffixes are", text("max_subs: 1kbb")],
