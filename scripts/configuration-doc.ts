@@ -27,7 +27,8 @@ This page lists every configuration key. Start Isthmus with \`isthmus -c FILE\`,
 [JSON schema](appliance.schema.json) gives your editor completion and validation.
 
 The file is written in YAML or JSON, or in nats-server's format if its name ends in \`.conf\`. Settings that
-nats-server also has use the same keys. Keys are not case-sensitive, and an unknown key is an error.
+nats-server also has use the same keys, and [those that Isthmus lacks](#unsupported-keys) are listed at the
+end. Keys are not case-sensitive, and an unknown key is an error.
 
 The following conventions apply to values:
 
@@ -48,11 +49,9 @@ The following conventions apply to values:
 - **File paths** are relative to the working directory of the process.
 - **Command-line flags** such as \`-p\` and \`-m\` override the file. \`isthmus --help\` lists them.
 
-The reload column of each table says how a change to the key takes effect:
-
-- *yes* means that a [reload](reload.md) applies the change while Isthmus is running. Use \`isthmus reload\`,
-  \`kill -HUP\`, \`POST /-/reload\` or \`$SYS.REQ.SERVER.<id>.RELOAD\`.
-- *restart* means that you must restart Isthmus. A reload that contains such a change is rejected as a whole.
+A [reload](reload.md) applies a changed key while Isthmus is running, unless the key's description says that a
+change requires a restart. A reload that contains such a change is rejected as a whole. To reload, use
+\`isthmus reload\`, \`kill -HUP\`, \`POST /-/reload\` or \`$SYS.REQ.SERVER.<id>.RELOAD\`.
 
 In a key's description, "Also" introduces other names for that key. In section titles, \`[]\` stands for a
 list entry and \`<name>\` for a name that you choose.
@@ -69,6 +68,12 @@ const TLS: Block = {
   keys: { ...REMOTE_TLS.keys, ...CERTIFICATE_KEYS },
   unsupported: UNSUPPORTED_CERTIFICATES,
 };
+
+const UNSUPPORTED_TITLE = "Unsupported keys";
+
+const UNSUPPORTED_INTRODUCTION = `You cannot use the following nats-server keys.
+[Features of nats-server](../explanation/sidecar-differences.md#features-of-nats-server) describes what
+Isthmus lacks, and what you can do instead.`;
 
 /** Maps a block to a similar one earlier on the page. Its section lists only the differences. */
 const SIMILAR_BLOCKS: Readonly<Record<string, string>> = {
@@ -91,12 +96,21 @@ interface Block {
   readonly unsupported: UnsupportedKeys;
 }
 
+/** A row in the table of unsupported keys, as the text of its cells. */
+interface UnsupportedRow {
+  readonly key: string;
+  readonly block: string;
+  readonly outcome: string;
+  readonly reason: string;
+}
+
 /** Renders the page. It remembers what it has printed, so that a block or a long list of values that several
  *  keys share appears only once. */
 class Page {
   readonly #told = new Map<Block["keys"], string>();
   readonly #printed = new Map<string, Block>();
   readonly #values = new Map<string, readonly string[]>();
+  readonly #unsupported: UnsupportedRow[] = [];
 
   text(): string {
     const { unsupported } = blockOf(SETTINGS, "")!;
@@ -106,14 +120,15 @@ class Page {
       return `\n## ${title}\n\n${table}${this.#below("", keys)}`;
     });
     const tls = `\n## ${TLS_TITLE}\n\n${TLS_INTRODUCTION}\n\n${this.#table(TLS)}`;
+    const lacking = unsupportedSection(this.#unsupported);
     const values = [...this.#values].map(
       ([title, all]) => `\n### ${title}\n\n${all.map((value) => `\`${value}\``).join(", ")}\n`,
     );
-    return `${HEAD}\n${this.#contents()}${chapters.join("")}${tls}\n## Values\n${values.join("")}`;
+    return `${HEAD}\n${this.#contents()}${chapters.join("")}${tls}${lacking}\n## Values\n${values.join("")}`;
   }
 
   #contents(): string {
-    const links = [...Object.keys(CHAPTERS), TLS_TITLE, "Values"].map(
+    const links = [...Object.keys(CHAPTERS), TLS_TITLE, UNSUPPORTED_TITLE, "Values"].map(
       (title) => `[${title}](#${slug(title)})`,
     );
     return `${links.join(" · ")}\n`;
@@ -159,12 +174,13 @@ class Page {
     return `${sentences.join(" ")}\n${this.#table(rest)}`;
   }
 
-  #table({ path, keys, unsupported }: Block, note = NOTES[path]): string {
+  /** Renders the keys of a block, and saves its unsupported keys for the end of the page. */
+  #table({ path, keys, unsupported }: Block, note = NOTES[path] ?? ""): string {
     const rows = Object.entries(keys).map(([name, key]) => this.#row(join(path, name), name, key));
-    const head = "| key | value | default | reload | description |\n| --- | --- | --- | --- | --- |\n";
+    const head = "| key | value | default | description |\n| --- | --- | --- | --- |\n";
     const others = Object.entries(unsupported).filter(([name]) => !Object.hasOwn(keys, name));
-    const notes = (note ?? "") + otherKeys(path, others);
-    return rows.length === 0 ? notes : `${head}${rows.join("\n")}\n${notes}`;
+    this.#unsupported.push(...others.map(([name, entry]) => unsupportedRow(path, name, entry)));
+    return rows.length === 0 ? note : `${head}${rows.join("\n")}\n${note}`;
   }
 
   #row(path: string, name: string, key: Key): string {
@@ -172,7 +188,7 @@ class Page {
     return `| ${cells.map((cell) => cell.replaceAll("|", "\\|")).join(" | ")} |`;
   }
 
-  /** Returns a key's value, default, reload and description columns. */
+  /** Returns a key's value, default and description columns. */
   #cells(path: string, key: Key): string[] {
     const { aliases = [], default: absent } = key;
     const told = / \(default(?: or -1)?: ([^)]*)\)/.exec(key.help);
@@ -181,7 +197,8 @@ class Page {
     const byDefault = absent === undefined ? described : `\`${plain(absent)}\``;
     const help = absent === undefined && told !== null ? key.help.replace(told[0], "") : key.help;
     const others = aliases.length === 0 ? "" : ` Also: ${aliases.map((one) => `\`${one}\``).join(", ")}.`;
-    return [this.#value(path, key.kind), byDefault, key.restart ? "restart" : "yes", help + others];
+    const restart = key.restart ? " *Requires a restart.*" : "";
+    return [this.#value(path, key.kind), byDefault, help + others + restart];
   }
 
   #value(path: string, kind: ValueKind): string {
@@ -282,14 +299,27 @@ function inUnits(value: number, units: readonly (readonly [number, string])[], l
   return found === undefined ? `${value}${least}` : `${value / found[0]}${found[1]}`;
 }
 
-/** Renders a table of the nats-server keys that Isthmus lacks in a block. */
-function otherKeys(path: string, unsupported: [string, Unsupported][]): string {
-  if (unsupported.length === 0) return "";
-  const rows = unsupported.map(([name, entry]) => `| \`${name}\` | ${outcome(entry)} | ${reason(entry)} |\n`);
-  const keys = unsupported.length === 1 ? "this nats-server key" : "these nats-server keys";
-  const where = path === "" ? "at the top level of the file" : "in this block";
-  const head = "| key | if you set it | reason |\n| --- | --- | --- |\n";
-  return `\nYou cannot use ${keys} ${where}:\n\n${head}${rows.join("")}`;
+function unsupportedRow(path: string, name: string, entry: Unsupported): UnsupportedRow {
+  const block = path === "" ? "top level" : path === TLS.path ? "any `tls` block" : `\`${path}\``;
+  return { key: `\`${name}\``, block, outcome: outcome(entry), reason: reason(entry) };
+}
+
+/** Renders the nats-server keys that Isthmus lacks. Keys and blocks that are treated alike share a row. */
+function unsupportedSection(all: readonly UnsupportedRow[]): string {
+  const rows = merged(merged(all, "key"), "block")
+    .toSorted((one, other) => one.key.localeCompare(other.key, "en"))
+    .map((row) => `| ${row.key} | ${row.block} | ${row.outcome} | ${row.reason} |\n`);
+  const head = "| key | block | if you set it | reason |\n| --- | --- | --- | --- |\n";
+  return `\n## ${UNSUPPORTED_TITLE}\n\n${UNSUPPORTED_INTRODUCTION}\n\n${head}${rows.join("")}`;
+}
+
+/** Merges the rows that differ only in one column. */
+function merged(rows: readonly UnsupportedRow[], column: keyof UnsupportedRow): UnsupportedRow[] {
+  const groups = Map.groupBy(rows, (row) => JSON.stringify({ ...row, [column]: "" }));
+  return [...groups.values()].map((group) => ({
+    ...group[0]!,
+    [column]: group.map((row) => row[column]).join(", "),
+  }));
 }
 
 function outcome({ off = [], isIgnored }: Unsupported): string {

@@ -56,18 +56,13 @@ without that setting if both of the following are true:
   "The process": `
 - \`admin: auto\` uses \`/run/isthmus/admin.sock\` if possible, and otherwise \`~/.isthmus.sock\`.
 - \`max_backlog\` limits the messages that are queued for all congested links together. The queue of a single
-  link can use up to 80% of this limit.
-- When a tunnel's queue is full, the result depends on the link's speed. On a
-  [fast link](../explanation/tunnel-differences.md#when-the-backlog-is-full), by default one that carries
-  about 54 Mbit/s or more, the tunnel pauses its nats-server. On a slow link, the tunnel drops messages.
-- When the queue of a sidecar or box is full, Isthmus pauses the sender if that delays no other receiver, or
-  if the link is fast. [Otherwise](limits.md#senders-that-are-not-paused), it drops the newest messages.
+  link can use up to 80% of this limit. [Backpressure](../explanation/congested-links.md#backpressure)
+  explains what happens when a queue is full.
 - The more wildcard patterns and queue groups an account has, the more work it takes to find a message's
   subscribers. Isthmus estimates this work as the account's
   [match cost](../develop/decisions/0051-match-cost.md), and refuses a subscription that would raise the cost
   above \`max_match_cost\`. The subscriptions from any one region may use at most half of this limit.
-- A tunnel that you start with \`isthmus tunnel run --write FILE\` saves its loss and traffic totals in the
-  directory \`FILE.state\` by default. To use another directory, set \`state_dir\` or \`$STATE_DIRECTORY\`.
+- [The state file](problems.md#the-state-file) lists the default of \`state_dir\` for each deployment.
 `,
 };
 

@@ -41,6 +41,15 @@ test("every key has a row with its other names, and its help is one short senten
   }
 });
 
+test.each([
+  ["key-system_account", true],
+  ["key-gateway.name", true],
+  ["key-max_payload", false],
+])("the row of %s says that a change requires a restart: %p", (id, needsRestart) => {
+  const row = ROWS.find((line) => line.startsWith(`| <a id="${id}">`));
+  expect(row?.includes("Requires a restart.")).toBe(needsRestart);
+});
+
 test("every example is in its section", () => {
   for (const [path, text] of Object.entries(EXAMPLES))
     expect(PAGE).toContain(`\`${path}\`\n\n\`\`\`yaml${text}`);
@@ -51,6 +60,14 @@ test("the TLS keys are described once, and all nine tls blocks link to them", ()
   const sections = PAGE.split(/^### /m).filter((section) => /^`\S*tls`\n/.test(section));
   expect(sections).toHaveLength(9);
   for (const section of sections) expect(section).toContain("(#tls-keys)");
+});
+
+test.each([
+  "| `mqtt` | top level | an error |",
+  "| `certs`, `certificates` | any `tls` block | an error |",
+  "| `allow_trace` | `accounts.<name>.exports[]`, `accounts.<name>.imports[]` | an error unless",
+])("the table of unsupported keys has the row %p", (start) => {
+  expect(PAGE.split("\n## Unsupported keys\n")[1]).toContain(`\n${start}`);
 });
 
 test("anchors are unique, and every link within the page has a target", () => {
@@ -69,11 +86,11 @@ test("anchors are unique, and every link within the page has a target", () => {
 });
 
 test.each([
-  ["key-tls-keys.min_version", "`1.2`, `1.3` | `1.2` | yes"],
-  ["key-max_payload", "a size, 1 to 2,147,483,647 | `1MB` | yes | Maximum size of a message"],
-  ["key-system_account", "| `$SYS` | restart | "],
+  ["key-tls-keys.min_version", "`1.2`, `1.3` | `1.2` | Minimum TLS version"],
+  ["key-max_payload", "a size, 1 to 2,147,483,647 | `1MB` | Maximum size of a message"],
+  ["key-system_account", "| `$SYS` | Name of the system account"],
   ["key-leafnodes.remotes.credentials", "Also: `creds`."],
-  ["key-gateway.gateways.allow", "a subject or a list of subjects | all | yes"],
+  ["key-gateway.gateways.allow", "a subject or a list of subjects | all | Security boundary"],
 ])("the row of %s contains %p", (id, words) => {
   const row = ROWS.find((line) => line.startsWith(`| <a id="${id}">`));
   expect(row).toContain(words);
