@@ -1,4 +1,4 @@
-// The shape of /explainz. docs/reference/endpoints.md describes its fields.
+// The shape of /explainz. docs/reference/endpoints.md describes its parameters and reasons.
 
 import type { ResponseHead } from "./parts.ts";
 import type { Problem } from "./servers.ts";
@@ -31,6 +31,7 @@ export interface BlockingImport {
 
 export interface ExplainedReply {
   readonly subject: string;
+  /** Whether the subject gets a gateway reply prefix; `why` gives the reason. */
   readonly mapped: boolean;
   readonly why: string;
   /** The regions for which the reply subject is tagged, so that the response can pass an allow list. */
@@ -39,9 +40,11 @@ export interface ExplainedReply {
 
 /** The receivers of one subject in one account. */
 export interface ExplainedSubject {
+  /** For a message from a gateway: the regions from which this server does not accept it. */
   readonly denied?: readonly DeniedRegion[];
   /** Only for a tunnel: the regions from which the message passes to the cluster. */
   readonly passed_from?: readonly string[];
+  /** The subject mapping that applies, and each new subject with its receivers. */
   readonly mapping?: { readonly by: string; readonly to: readonly MappedReceivers[] };
   readonly clients?: readonly ExplainedReceiver[];
   readonly clients_total?: number;
@@ -49,9 +52,12 @@ export interface ExplainedSubject {
   readonly routes?: readonly ExplainedReceiver[];
   readonly leafs?: readonly ExplainedReceiver[];
   readonly gateways?: readonly ExplainedRegion[];
+  /** The receivers in accounts that import the subject. */
   readonly imported_clients?: readonly ExplainedReceiver[];
   readonly imported_leafs?: readonly ExplainedReceiver[];
+  /** The imported services that would answer. */
   readonly services?: readonly ServiceReceivers[];
+  /** Present if the subject is the reply subject of a request to an imported service. */
   readonly answers?: string;
   /** Why the explanation stops here. */
   readonly ends?: string;
@@ -84,7 +90,9 @@ export interface ExplainedReceiver {
   readonly is_spoke?: boolean;
   /** The subscriptions that match. */
   readonly by?: string | readonly string[];
+  /** The size of the message as it would be delivered. */
   readonly bytes?: number;
+  /** True if the receiver's send buffer is full. */
   readonly slow?: boolean;
   /** For a server in a queue group, the number of members on that server. */
   readonly weight?: number;
@@ -102,6 +110,7 @@ export interface ExplainedQueue {
   readonly members_total?: number;
   readonly routes?: readonly ExplainedReceiver[];
   readonly leafs?: readonly ExplainedReceiver[];
+  /** How a member is selected. */
   readonly chosen: string;
 }
 
@@ -122,6 +131,7 @@ export interface ExplainedRegion {
   /** Only for a tunnel: the traffic class in which the message waits if the link is congested. */
   readonly traffic_class?: string;
   readonly bytes?: number;
+  /** The cost of a million such messages; absent if the link has no price. */
   readonly cost_per_million?: number;
   readonly slow?: boolean;
 }
