@@ -1,10 +1,9 @@
 // The parts of `lab meaning` that need no servers. test/interop/scenarios/meaning.test.ts runs its seeds.
 
 import { describe, expect, test } from "bun:test";
-import { join } from "node:path";
 import { headers } from "@nats-io/transport-node";
+import { readPage, sectionOf } from "../../page.ts";
 import { shrink } from "../../shrink.ts";
-import { REPO_ROOT } from "../../tools/nats-server.ts";
 import { rejectionOf } from "../../wait.ts";
 import { foreignChanges, judge, type Outcome, type Round } from "./comparison.ts";
 import { Ledger } from "./ledger.ts";
@@ -13,10 +12,12 @@ import { planFor, type Step } from "./plan.ts";
 import { Coverage, describeDifference } from "./report.ts";
 import { UNSUPPORTED } from "./unsupported.ts";
 
-test("the list of features that the plans avoid has the titles of those that are documented as missing", async () => {
-  const page = await Bun.file(join(REPO_ROOT, "docs/explanation/sidecar-differences.md")).text();
-  const section = page.split("## Features of nats-server")[1]!.split("\n#")[0]!;
-  const titles = [...section.matchAll(/^- \*\*(.+?)\*\*/gms)].map(([, title]) => title!.replace(/\s+/g, " "));
+test("the list of features that the plans avoid has the titles of those that are documented as missing", () => {
+  const page = readPage("docs/explanation/sidecar-differences.md");
+  const lists = sectionOf(page, "Features of nats-server") + sectionOf(page, "Differences in behavior");
+  const titles = [...lists.matchAll(/^[-|] \*\*(.+?)\*\*/gms)].map(([, title]) =>
+    title!.replace(/\s+/g, " "),
+  );
   expect(UNSUPPORTED.map(({ title }) => title)).toEqual(titles);
 });
 

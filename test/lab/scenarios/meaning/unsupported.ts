@@ -1,5 +1,6 @@
-// The features of nats-server that Isthmus lacks, and that the plans therefore leave out. A test checks that
-// this is the list in docs/explanation/sidecar-differences.md. A bug does not belong here.
+// The features of nats-server that Isthmus lacks or implements differently, and that the plans therefore
+// leave out. A test checks that these are the lists in docs/explanation/sidecar-differences.md. A bug does
+// not belong here.
 
 import { intersection } from "../../../../src/protocol/subject/match.ts";
 import { type Site, siteOf } from "./deployments.ts";
@@ -14,21 +15,46 @@ interface Unsupported {
 }
 
 export const UNSUPPORTED: readonly Unsupported[] = [
-  { title: "MQTT, OCSP, auth callout and latency tracking for services" },
+  { title: "JetStream storage" },
+  { title: "MQTT and auth callout" },
+  { title: "More than one CPU core" },
+  { title: "Platforms other than Linux with glibc" },
+  { title: "A cluster that is a leaf node" },
+  { title: "OCSP" },
+  { title: "The PROXY protocol and trusted proxies" },
+  { title: "Several certificates on one port" },
+  { title: "Optional client certificates" },
+  { title: "Checks of the names in a route's certificate" },
+  { title: "Pinned certificates, TLS versions and ciphers for a URL resolver" },
+  { title: "Some TLS algorithms" },
+  { title: "Post-quantum nkeys and JWTs" },
+  { title: "Separate users, cookies and `ping_interval` for WebSocket" },
+  { title: "Additional headers in the WebSocket handshake" },
+  { title: "A change of login on an open connection" },
+  { title: "A reload of the operator's JWT" },
+  { title: "An account's limits of connections across servers" },
+  { title: "Account limits on a connection to a hub" },
+  { title: "`account_token_position` in a configuration file" },
+  { title: "The account-hash functions" },
+  { title: "Latency tracking for services" },
+  { title: "Complete message traces." },
+  { title: "Parts of the system account and of monitoring", endpoints: ["PROFILEZ", "IPQUEUESZ"] },
+  { title: "`s2_better` and `s2_best`" },
+  { title: "Syslog" },
+  { title: "`include` in YAML" },
+  { title: "Some command-line flags" },
+  { title: "`max_connect_line`" },
+  { title: "`write_timeout`, `no_header_support`, `no_system_account` and an account's `nkey`" },
   { title: "`default_js_domain` stays in force" },
-  { title: "Post-quantum keys (ML-DSA) and optional client certificates" },
-  { title: "`max_connect_line` and `websocket.ping_interval`" },
-  { title: "Renewing an operator's JWT needs a restart" },
+  { title: "Isthmus starts with an expired operator" },
   { title: "A resolver acts on more pushes." },
   { title: "A new account JWT applies to connected leaf nodes at once." },
   { title: "A push does not close a connection that is exactly at its limit of subscriptions." },
-  { title: "A client cannot change its login on an open connection." },
   { title: "A reload checks the logins of leaf nodes too." },
   { title: "A reload keeps a client that could log in again with the same result." },
-  { title: "Most account limits do not apply when Isthmus connects to a hub as a leaf node." },
   { title: "`allow_responses` has no effect when a nats-server connects to Isthmus as a leaf node" },
-  { title: "The system account is incomplete.", endpoints: ["PROFILEZ", "IPQUEUESZ"] },
-  { title: "Message traces are incomplete." },
+  { title: "`$SYS.REQ.USER.INFO` is answered only by the client's own server" },
+  { title: "A response that another server has addressed with a routing prefix is not traced." },
   { title: "A message for a queue group is not sent back." },
   { title: "A leaf node remote always logs in with a cluster name." },
   { title: "A leaf node's deny list does not apply to another account's subjects." },
