@@ -177,6 +177,7 @@ describeUnless(why, "every command does what the page says:", () => {
     );
     await stage.follow(block("sh start", `${atBox("gw-1")} reply local 'over the route'`));
     await run(`${atBox("gw-2")} request local ''`, "over the route");
+    await stage.follow(sectionOf(readPage("docs/how-to/boxes.md"), "Share a stream with another account"));
     await testLoad(stage);
 
     // The second box alone serves the edge server, with the same accounts and rules.

@@ -93,7 +93,7 @@ async function useFirstBox(): Promise<void> {
 }
 
 describeUnless(whyNoFleet, "the gateway box tutorial with Debian's nats-server:", () => {
-  const [steps, rules, secondBox] = PAGE.split(/^(?:## 6\. .*|### A second box)$/m);
+  const [steps, rules, secondBox] = PAGE.split(/^## (?:6\. .*|A second box)$/m);
 
   test("its commands build a box with an edge server", async () => {
     await bootWith("isthmus", "gw-1.east");

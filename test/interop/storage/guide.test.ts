@@ -27,6 +27,7 @@ guardProcesses();
 
 const GUIDE = readPage("docs/how-to/storage.md");
 const TUTORIAL = readPage("docs/tutorials/gateway-box.md");
+const BOXES = readPage("docs/how-to/boxes.md");
 const STORE = "store-1.east";
 const SHOP = { user: "shop", pass: "shop-secret" };
 
@@ -119,25 +120,23 @@ describeUnless(whyNoPages() ?? whyNo("nsc", findTool("nsc")), "a storage server"
   test.concurrent("serves the clients of two boxes, an edge server and west, through restarts", async () => {
     await using site = new Site();
     await site.follow(TUTORIAL.slice(0, TUTORIAL.indexOf("## 6. ")));
+    await site.follow(sectionOf(BOXES, "Share a stream with another account").replaceAll(",gw-2.east", ""));
     await directGetFailsAtEdge(site);
     await site.follow(GUIDE.slice(0, GUIDE.indexOf("## Use a cluster of boxes")), "gw-1.east");
     const first = { client: await site.client("gw-1.east", SHOP) };
     const edge = { client: await site.client("edge-1"), domain: "east" };
     const west = { client: await site.client("nats-1.west", SHOP), domain: "east" };
     await Promise.all([first, edge, west].map(usesEverything));
-    // The tutorial's account PAY imports SHOP's JetStream API.
+    // The account PAY imports SHOP's JetStream API.
     const pay = "nats -s pay:pay-secret@gw-1.east.example.com:4222 --tlsca certificates/ca.crt";
     await site.follow(sh("run", `${pay} --js-api-prefix SHOP.API stream get STOCK 1`));
     const atWest = "nats -s shop:shop-secret@nats-1.west.example.com:4222 stream ls --names";
     expect(await site.follow(sh("run", atWest))).not.toContain("STOCK");
 
-    await site.follow(
-      sectionOf(TUTORIAL, "A second box"),
-      "edge-1",
-      "gw-1.east",
-      "nats-1.west",
-      "nats-2.west",
-    );
+    // West keeps running until the boxes have been checked, because `isthmus status` fails without it.
+    const [boxes, peers] = sectionOf(TUTORIAL, "A second box").split("Every peer needs");
+    await site.follow(boxes!, "gw-1.east");
+    await site.follow(peers!, "edge-1", "nats-1.west", "nats-2.west");
     await site.follow(sectionOf(GUIDE, "Use a cluster of boxes"), STORE);
     const second = { client: await site.client("gw-2.east", SHOP) };
     const restarts = ["gw-1.east", "gw-2.east", STORE, "edge-1"].map(
@@ -164,7 +163,7 @@ describeUnless(whyNoPages() ?? whyNo("nsc", findTool("nsc")), "a storage server"
     await site.follow(sh("run", "nsc add operator --name acme --sys"));
     await site.follow(sectionOf(TUTORIAL, "Create certificates"));
     await site.follow(sectionOf(TUTORIAL, "1. Start the box").split("```yaml")[0]! + west);
-    await site.follow(sectionOf(readPage("docs/how-to/boxes.md"), "Operator mode"));
+    await site.follow(sectionOf(BOXES, "Operator mode"));
 
     const [user, box, remote] = sectionOf(GUIDE, "Operator mode").split(/^(?=Add this line|Follow step 2)/m);
     const key = /"(A[A-Z2-7]{55})"\s*$/.exec(await site.follow(user!))![1]!;
