@@ -56,6 +56,22 @@ afterAll(() => rmSync(dir, { recursive: true, force: true }));
 /** The values in the guide. The first are a whole example. */
 const PAGE = readFileSync(join(ROOT, "docs/how-to/kubernetes.md"), "utf8");
 const BLOCKS = [...PAGE.matchAll(/^```yaml part values\n([\s\S]*?)^```$/gm)].map(([, text]) => text!);
+/** Opens a port at which clients connect directly to the active sidecar. */
+const CLIENT_PORT = `
+config:
+  merge:
+    listen: 0.0.0.0:4222
+    accounts:
+      APP: { users: [ { user: app, password_file: /run/secrets/app/password } ] }
+secretNames: [nats-app, nats-inspect, app]
+networkPolicy:
+  merge:
+    spec:
+      ingress:
+        - ports: [ { port: gateway } ]
+        - ports: [ { port: monitor }, { port: 4222 } ]
+          from: [ { namespaceSelector: {} } ]
+`;
 const EXAMPLE = join(dir, "example.yaml");
 writeFileSync(EXAMPLE, BLOCKS[0]!);
 
@@ -256,9 +272,9 @@ describeUnless(whyNo("helm", helm), "the chart", () => {
     expect([warns(), warns(...without), warns(...without, ...stated)]).toEqual([false, true, false]);
   });
 
-  test("the values in the documents give configurations without a warning", () => {
-    expect(BLOCKS.length).toBe(3);
-    for (const block of BLOCKS) {
+  test("the values in the documents, and a port for clients, give configurations without a warning", () => {
+    expect(BLOCKS.length).toBe(2);
+    for (const block of [...BLOCKS, CLIENT_PORT]) {
       const configurations = Object.entries(configurationsOf(rendered(parse(block) as object)));
       for (const [file, configuration] of configurations) {
         const readFile = () => ({ text: "secret" });
