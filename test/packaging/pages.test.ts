@@ -56,6 +56,13 @@ const RELOAD = block(`sh run at=${SIDECARS}`, "isthmus reload");
 /** Writes the configuration of a nats-server whose resolver accepts `nsc push`. */
 const RESOLVER = "nsc generate config --nats-resolver >nats-operator.conf";
 
+/** A stream that collects the orders of both regions. */
+const SOURCES = JSON.stringify({
+  name: "ORDERS_ALL",
+  storage: "file",
+  sources: [{ name: "ORDERS" }, { name: "ORDERS", external: { api: "$JS.west.API" } }],
+});
+
 /** The text with the regions in each other's place. */
 function exchanged(text: string): string {
   return text.replaceAll(/east|west/g, (region) => (region === "east" ? "west" : "east"));
@@ -238,6 +245,7 @@ describeUnless(why, "every command does what the page says:", () => {
     const connected = `curl -s http://127.0.0.1:8221/gatewayz | grep -c '"state": "connected"'`;
     await stage.follow(block(`sh run at=${SIDECARS}`, `test $(${connected}) = 3`));
     await stage.follow(NO_PROBLEMS);
+    await stage.follow(readPage("docs/how-to/sidecar-checklist.md"));
     // The standby applies the same rules.
     await stage.follow(block("sh start", "nats -s nats-1.west.example.com:4222 reply internal.west ''"));
     await stage.stop("gw-1.east");
@@ -255,6 +263,10 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.follow(block("sh run", consumer("next ORDERS reader --ack")));
     const told = block("sh run", consumer("info ORDERS reader"));
     await stage.follow(`${told}\nIt prints \`Outstanding Acks: 0\`.\n`);
+    await stage.follow(block("json file=sources.json", SOURCES));
+    await stage.follow(
+      block("sh run", "nats -s nats-1.east.example.com:4222 stream add --config sources.json"),
+    );
     // "After an outage, mirrors and sources continue where they stopped."
     for (const sidecar of ["gw-1.west", "gw-2.west"]) await stage.stop(sidecar);
     await stage.follow(block("sh run", "nats -s nats-1.west.example.com:4222 request orders.new later"));
@@ -331,8 +343,8 @@ describeUnless(why, "every command does what the page says:", () => {
   testUnless(whyNo("nsc", findTool("nsc")), "regions with different operators", async () => {
     await stage.close();
     stage = new Stage({});
-    const page = sectionOf(readPage("docs/how-to/regions.md"), "Regions with different operators");
-    const [steps, check] = [sectionOf(page, "An example"), sectionOf(page, "Check it")];
+    const page = readPage("test/packaging/two-operators.md");
+    const [steps, check] = [sectionOf(page, "Set up east"), sectionOf(page, "Check it")];
     // "One side is enough."
     await stage.follow(steps + exchanged(steps).replace(/^ *other_operator.*\n/m, ""));
     await stage.follow(check + exchanged(check));

@@ -28,7 +28,7 @@ const GUIDE = "docs/tutorials/sidecar.md";
 
 /** Copies the edited files of a region to these sidecars and reloads them, in this order. */
 function apply(region: string, hosts: string): Promise<string> {
-  const loop = commandsFor("docs/how-to/regions.md", "Change the configuration", `${region}-files`, hosts);
+  const loop = commandsFor(GUIDE, "Change the configuration", `${region}-files`, hosts);
   return run(loop);
 }
 

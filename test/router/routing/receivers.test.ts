@@ -2,7 +2,7 @@
 
 import { expect, test } from "bun:test";
 import { COLUMNS, RECEIVERS, type Receivers } from "../../../src/router/inter-server/receivers.ts";
-import { readPage, sectionOf } from "../../lab/page.ts";
+import { readPage } from "../../lab/page.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
 const SENDERS: Record<keyof typeof RECEIVERS, string> = {
@@ -41,7 +41,7 @@ test("the table of receivers in the documentation matches the code", () => {
   const printed = [head, head.map(() => "---"), ...rows]
     .map((cells) => `| ${cells.join(" | ")} |`)
     .join("\n");
-  const guide = sectionOf(readPage("docs/explanation/concepts.md"), "Concepts");
+  const guide = readPage("docs/develop/receivers.md");
   expect(guide.split("\n\n").find((paragraph) => paragraph.startsWith(`| ${head[0]}`))).toBe(printed);
 });
 

@@ -1,5 +1,4 @@
-// `bun run lab pair`: the table of failures in docs/develop/failures.md, and the busy servers of
-// docs/how-to/sidecars.md.
+// `bun run lab pair`: the table of failures and the busy servers in docs/develop/failures.md.
 
 import { loadavg } from "node:os";
 import { parseArgs, styleText } from "node:util";
