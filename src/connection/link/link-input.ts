@@ -34,18 +34,20 @@ const LAST_INPUT_MILLIS = 5;
  *  - Reading: input goes straight to the session.
  *  - Deferring: the transport is paused, and new input is buffered until drain() has processed all of it.
  *  - Finishing: the transport has closed, and the link stays open until its deferred input is processed.
+ *  - Finished: that input is processed, and the link is about to close.
  *  - Discarding: the link has closed, and the next drain() frees its deferred input.
  *  - Closed: the link has closed, and holds no input. */
-type State = "Reading" | "Deferring" | "Finishing" | "Discarding" | "Closed";
+type State = "Reading" | "Deferring" | "Finishing" | "Finished" | "Discarding" | "Closed";
 type Event = "defer" | "drained" | "disconnected" | "close";
 
-/** An event that has no cell leaves the state unchanged. */
-const STATES: Readonly<Record<State, Partial<Record<Event, State>>>> = {
-  Reading: { defer: "Deferring", close: "Closed" },
-  Deferring: { drained: "Reading", disconnected: "Finishing", close: "Discarding" },
-  Finishing: { drained: "Reading", close: "Discarding" },
-  Discarding: { drained: "Closed" },
-  Closed: { defer: "Discarding" },
+/** The next state for each state and event. */
+export const LINK_STATES: Readonly<Record<State, Record<Event, State>>> = {
+  Reading: { defer: "Deferring", drained: "Reading", disconnected: "Finished", close: "Closed" },
+  Deferring: { defer: "Deferring", drained: "Reading", disconnected: "Finishing", close: "Discarding" },
+  Finishing: { defer: "Finishing", drained: "Finished", disconnected: "Finishing", close: "Discarding" },
+  Finished: { defer: "Finishing", drained: "Finished", disconnected: "Finished", close: "Closed" },
+  Discarding: { defer: "Discarding", drained: "Closed", disconnected: "Discarding", close: "Discarding" },
+  Closed: { defer: "Discarding", drained: "Closed", disconnected: "Closed", close: "Closed" },
 };
 
 /** Receives a link's input. The chunk is valid only during the call. */
@@ -89,11 +91,11 @@ export abstract class LinkInput {
   protected abstract planDrain(): void;
 
   #on(event: Event): void {
-    this.#state = STATES[this.#state][event] ?? this.#state;
+    this.#state = LINK_STATES[this.#state][event];
   }
 
   get hasDeferredInput(): boolean {
-    return this.#state !== "Reading" && this.#state !== "Closed";
+    return this.#state !== "Reading" && this.#state !== "Finished" && this.#state !== "Closed";
   }
 
   get isClosed(): boolean {

@@ -13,17 +13,13 @@ export type SessionStage = "Open" | "Flushing" | "Aborting" | "Retiring" | "Clos
 
 type Event = "close" | "abort" | "retire" | "lost";
 
-const STAGES: Readonly<Record<SessionStage, Partial<Record<Event, SessionStage>>>> = {
+/** The next stage for each stage and event. */
+export const STAGES: Readonly<Record<SessionStage, Record<Event, SessionStage>>> = {
   Open: { close: "Flushing", abort: "Aborting", retire: "Retiring", lost: "Closed" },
-  Flushing: { abort: "Aborting", retire: "Retiring", lost: "Closed" },
-  Aborting: { retire: "Retiring", lost: "Aborted" },
-  Retiring: { lost: "Retired" },
-  Closed: {},
-  Aborted: {},
-  Retired: {},
+  Flushing: { close: "Flushing", abort: "Aborting", retire: "Retiring", lost: "Closed" },
+  Aborting: { close: "Aborting", abort: "Aborting", retire: "Retiring", lost: "Aborted" },
+  Retiring: { close: "Retiring", abort: "Retiring", retire: "Retiring", lost: "Retired" },
+  Closed: { close: "Closed", abort: "Closed", retire: "Closed", lost: "Closed" },
+  Aborted: { close: "Aborted", abort: "Aborted", retire: "Aborted", lost: "Aborted" },
+  Retired: { close: "Retired", abort: "Retired", retire: "Retired", lost: "Retired" },
 };
-
-/** Returns the next stage. An event that has no cell in the table leaves the stage unchanged. */
-export function stageAfter(stage: SessionStage, event: Event): SessionStage {
-  return STAGES[stage][event] ?? stage;
-}

@@ -17,7 +17,7 @@ import { BlockedWrite } from "./blocked-write.ts";
 import type { CloseReason } from "./close.ts";
 import { aliveAt, Keepalive } from "./keepalive.ts";
 import { KIND_WORDS, Kind } from "./kind.ts";
-import { type SessionStage, stageAfter } from "./life-cycle.ts";
+import { type SessionStage, STAGES } from "./life-cycle.ts";
 import { ReadAllowance } from "./read-allowance.ts";
 import { type ResumableRequest, ResumableState } from "./resumable-state.ts";
 import { NO_LINK, type SessionLink } from "./session-link.ts";
@@ -487,7 +487,7 @@ export abstract class Session {
    *  the close. */
   lost(reason: CloseReason, now: Millis): void {
     if (this.ended) return;
-    this.#stage = stageAfter(this.#stage, "lost");
+    this.#stage = STAGES[this.#stage].lost;
     if (this.#closeReason === null) {
       this.#closeReason = reason;
       this.onClosing(reason);
@@ -519,25 +519,25 @@ export abstract class Session {
       this.egress.text(errorLine(answer));
     }
     this.#closeReason = reason;
-    this.#stage = stageAfter(this.#stage, abort ? "abort" : "close");
+    this.#stage = STAGES[this.#stage][abort ? "abort" : "close"];
     this.egress.mark();
     this.onClosing(reason);
   }
 
   /** Stops waiting for the pending output to be sent. Call it only when the session is already closing. */
   protected abandonOutput(): void {
-    this.#stage = stageAfter(this.#stage, "abort");
+    this.#stage = STAGES[this.#stage].abort;
   }
 
   /** Aborts a connection that is not needed, because another session serves the same remote. */
   retire(reason: CloseReason): void {
-    this.#stage = stageAfter(this.#stage, "retire");
+    this.#stage = STAGES[this.#stage].retire;
     this.close(reason, null, true);
   }
 
   /** Ends the session after its connection has passed to another session. */
   handedOver(now: Millis): void {
-    this.#stage = stageAfter(this.#stage, "retire");
+    this.#stage = STAGES[this.#stage].retire;
     this.#transportRequest = null;
     this.lost("Client Closed", now);
   }
