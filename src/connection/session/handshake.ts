@@ -1,7 +1,7 @@
 // Runs the handshake between two servers from a table of transitions. Rows are steps, columns are events, and
 // each cell names the next step and the method to call. A method that decides something reports its result as
-// another event, or closes the connection. Lines for which the table has no cell, and all -ERR lines, are
-// left to the session.
+// another event, or closes the connection. Lines whose cell is null, and all -ERR lines, are left to the
+// session.
 
 import type { Millis } from "../../lib/clock.ts";
 import { Op } from "../../protocol/op.ts";
@@ -33,9 +33,13 @@ type HandshakeAction = (now: Millis) => void;
 /** The names of the methods that a cell may call. */
 export type ActionOf<H> = { [Name in keyof H]: H[Name] extends HandshakeAction ? Name : never }[keyof H];
 
-/** A protocol's transitions. `Result` lists the events that are specific to that protocol. */
+type Cell<Step, Action> = readonly [next: Step | "Closed", action: Action];
+
+/** A protocol's transitions. Each step must have a cell for every common event, so that no line reaches the
+ *  session by omission. `Result` lists the protocol's own events, which only the steps that await them have
+ *  a cell for. */
 export type HandshakeTable<Step extends string, Result extends string, Action> = Readonly<
-  Record<Step, Partial<Record<CommonEvent | Result, readonly [next: Step | "Closed", action: Action]>>>
+  Record<Step, Record<CommonEvent, Cell<Step, Action> | null> & Partial<Record<Result, Cell<Step, Action>>>>
 >;
 
 /** The transitions shared by all steps before the peer's login. */
@@ -45,6 +49,16 @@ export const BEFORE_LOGIN = {
   Interest: ["Closed", "refuseLine"],
   Broken: ["Closed", "refuseFault"],
   Late: ["Closed", "timeOut"],
+} as const;
+
+/** The cells of a step that leaves lines to the session, and has no deadline. */
+export const LEFT_TO_SESSION = {
+  CONNECT: null,
+  INFO: null,
+  Ping: null,
+  Interest: null,
+  Broken: null,
+  Late: null,
 } as const;
 
 export abstract class Handshake<
@@ -66,14 +80,14 @@ export abstract class Handshake<
     return event !== undefined && this.#perform(event, now);
   }
 
-  /** Raises an event. Does nothing if the step has no cell for the event, or the connection is closing. */
+  /** Raises an event. Does nothing if the step does not await it, or the connection is closing. */
   on(event: "Late" | Result, now: Millis): void {
     if (this.session.closing === null) this.#perform(event, now);
   }
 
   #perform(event: CommonEvent | Result, now: Millis): boolean {
-    const cell = this.step === "Closed" ? undefined : this.table[this.step][event];
-    if (cell === undefined) return false;
+    const cell = this.step === "Closed" ? null : this.table[this.step][event];
+    if (!cell) return false;
     this.step = cell[0];
     // The cast is safe: ActionOf checks the method names where each table is defined.
     (this as unknown as Record<string, HandshakeAction>)[cell[1]]!(now);

@@ -8,6 +8,7 @@ import {
   BEFORE_LOGIN,
   Handshake,
   type HandshakeTable,
+  LEFT_TO_SESSION,
 } from "../../connection/session/handshake.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
@@ -34,12 +35,13 @@ const STEPS: HandshakeTable<InboundStep, InboundResult, ActionOf<InboundHandshak
     Admitted: ["AwaitingInfo", "admit"],
   },
   AwaitingInfo: {
+    ...LEFT_TO_SESSION,
     CONNECT: ["AwaitingInfo", "checkLogin"],
     INFO: ["AwaitingInfo", "identify"],
     Identified: ["Done", "allowMessages"],
     Late: ["Closed", "timeOut"],
   },
-  Done: { CONNECT: ["Done", "checkLogin"], INFO: ["Done", "readInfo"] },
+  Done: { ...LEFT_TO_SESSION, CONNECT: ["Done", "checkLogin"], INFO: ["Done", "readInfo"] },
 };
 
 export class InboundHandshake extends Handshake<GatewayInbound, InboundStep, InboundResult> {

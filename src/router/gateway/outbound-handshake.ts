@@ -3,7 +3,12 @@
 
 import { loginFor } from "../../access/accounts/passwords.ts";
 import { comparesAccounts, urlKey } from "../../connection/gateway/options.ts";
-import { type ActionOf, Handshake, type HandshakeTable } from "../../connection/session/handshake.ts";
+import {
+  type ActionOf,
+  Handshake,
+  type HandshakeTable,
+  LEFT_TO_SESSION,
+} from "../../connection/session/handshake.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { FIRST_INFO_MILLIS } from "../../lib/limits.ts";
 import { makeLinkId } from "../../lib/random.ts";
@@ -26,15 +31,16 @@ type OutboundResult = "Greeted" | "Open" | "Introduced" | "Answered";
 
 const STEPS: HandshakeTable<OutboundStep, OutboundResult, ActionOf<OutboundHandshake>> = {
   AwaitingInfo: {
+    ...LEFT_TO_SESSION,
     INFO: ["AwaitingInfo", "checkInfo"],
     Greeted: ["Connecting", "connect"],
     Interest: ["Closed", "unexpected"],
     Late: ["Closed", "timeOut"],
   },
-  Connecting: { Open: ["Introducing", "introduce"], Late: ["Closed", "timeOut"] },
-  Introducing: { Introduced: ["AwaitingAnswer", "start"] },
-  AwaitingAnswer: { Answered: ["Done", "confirm"] },
-  Done: { INFO: ["Done", "checkInfo"], Greeted: ["Done", "updateUrls"] },
+  Connecting: { ...LEFT_TO_SESSION, Open: ["Introducing", "introduce"], Late: ["Closed", "timeOut"] },
+  Introducing: { ...LEFT_TO_SESSION, Introduced: ["AwaitingAnswer", "start"] },
+  AwaitingAnswer: { ...LEFT_TO_SESSION, Answered: ["Done", "confirm"] },
+  Done: { ...LEFT_TO_SESSION, INFO: ["Done", "checkInfo"], Greeted: ["Done", "updateUrls"] },
 };
 
 export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, OutboundResult> {

@@ -7,6 +7,7 @@ import {
   BEFORE_LOGIN,
   Handshake,
   type HandshakeTable,
+  LEFT_TO_SESSION,
 } from "../../connection/session/handshake.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { readConnect } from "../../protocol/connect.ts";
@@ -38,11 +39,12 @@ const STEPS: HandshakeTable<AcceptedStep, AcceptedResult, ActionOf<AcceptedHands
   AwaitingCompressedConnect: { ...BEFORE_LOGIN, CONNECT: ["CheckingLogin", "checkLogin"] },
   CheckingLogin: {
     ...BEFORE_LOGIN,
+    CONNECT: null,
     Admitted: ["Done", "begin"],
     AdmittedAsResumable: ["AwaitingResumable", "requestResumable"],
   },
-  AwaitingResumable: { ...BEFORE_LOGIN, ResumableBegins: ["Done", "begin"] },
-  Done: { INFO: ["Done", "none"], CONNECT: ["Done", "none"] },
+  AwaitingResumable: { ...BEFORE_LOGIN, CONNECT: null, ResumableBegins: ["Done", "begin"] },
+  Done: { ...LEFT_TO_SESSION, INFO: ["Done", "none"], CONNECT: ["Done", "none"] },
 };
 
 export interface AcceptedLeafHost extends LeafHost {

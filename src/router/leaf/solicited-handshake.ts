@@ -7,6 +7,7 @@ import {
   BEFORE_LOGIN,
   Handshake,
   type HandshakeTable,
+  LEFT_TO_SESSION,
 } from "../../connection/session/handshake.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -49,14 +50,19 @@ const STEPS: HandshakeTable<SolicitedStep, SolicitedResult, ActionOf<SolicitedHa
     INFO: ["Closed", "unexpected"],
     TransportReady: ["Negotiating", "negotiate"],
   },
-  Negotiating: { Plain: ["AwaitingWelcome", "connect"], Compressed: ["AwaitingCompressedInfo", "none"] },
+  Negotiating: {
+    ...LEFT_TO_SESSION,
+    Plain: ["AwaitingWelcome", "connect"],
+    Compressed: ["AwaitingCompressedInfo", "none"],
+  },
   AwaitingCompressedInfo: { ...BEFORE_CONNECT, INFO: ["AwaitingWelcome", "connectCompressed"] },
   AwaitingWelcome: {
+    ...LEFT_TO_SESSION,
     INFO: ["AwaitingWelcome", "update"],
     Welcomed: ["Done", "join"],
     Late: ["Closed", "giveUp"],
   },
-  Done: { INFO: ["Done", "update"] },
+  Done: { ...LEFT_TO_SESSION, INFO: ["Done", "update"] },
 };
 
 /** Timeout of a TLS handshake after INFO. Source: leafnode.md §10. */

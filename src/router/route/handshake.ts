@@ -8,6 +8,7 @@ import {
   BEFORE_LOGIN,
   Handshake,
   type HandshakeTable,
+  LEFT_TO_SESSION,
 } from "../../connection/session/handshake.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
@@ -25,7 +26,11 @@ import type { RouteSession } from "./session.ts";
 type RouteStep = "AwaitingConnect" | "AwaitingInfo" | "AwaitingCompressedInfo" | "Registering" | "Done";
 type RouteResult = "Admitted" | "Plain" | "Compressed" | "Registered";
 
-const BEFORE_INFO = { Interest: ["Closed", "unexpected"], Late: ["Closed", "timeOut"] } as const;
+const BEFORE_INFO = {
+  ...LEFT_TO_SESSION,
+  Interest: ["Closed", "unexpected"],
+  Late: ["Closed", "timeOut"],
+} as const;
 
 const STEPS: HandshakeTable<RouteStep, RouteResult, ActionOf<RouteHandshake>> = {
   AwaitingConnect: {
@@ -40,8 +45,8 @@ const STEPS: HandshakeTable<RouteStep, RouteResult, ActionOf<RouteHandshake>> = 
     Compressed: ["AwaitingCompressedInfo", "none"],
   },
   AwaitingCompressedInfo: { ...BEFORE_INFO, INFO: ["Registering", "identify"] },
-  Registering: { Registered: ["Done", "begin"], Late: ["Closed", "closeDuplicate"] },
-  Done: {},
+  Registering: { ...LEFT_TO_SESSION, Registered: ["Done", "begin"], Late: ["Closed", "closeDuplicate"] },
+  Done: LEFT_TO_SESSION,
 };
 
 /** The credentials that another server presented. */

@@ -15,6 +15,7 @@ import {
   BEFORE_LOGIN,
   Handshake,
   type HandshakeTable,
+  LEFT_TO_SESSION,
 } from "../../connection/session/handshake.ts";
 import { Kind } from "../../connection/session/kind.ts";
 import type { Connection } from "../../connection/session/session.ts";
@@ -195,7 +196,7 @@ type LoginStep = "AwaitingConnect" | "Opening" | "Responding";
  *  peer. */
 const LOGIN_STEPS: HandshakeTable<LoginStep, "Open", ActionOf<LoginHandshake>> = {
   AwaitingConnect: { ...BEFORE_LOGIN, CONNECT: ["AwaitingConnect", "checkLogin"] },
-  Opening: { Late: ["Closed", "timeOut"] },
+  Opening: { ...LEFT_TO_SESSION, Late: ["Closed", "timeOut"] },
   Responding: { ...BEFORE_LOGIN, CONNECT: ["Closed", "unexpected"], INFO: ["Responding", "takeRequest"] },
 };
 
@@ -287,13 +288,14 @@ type AdmittedStep = "Opening" | "AwaitingInfo" | "Done";
 
 /** The event Open means that the resumable link has started, or that none is used. */
 const ADMITTED_STEPS: HandshakeTable<AdmittedStep, "Open", ActionOf<AdmittedHandshake>> = {
-  Opening: { Open: ["AwaitingInfo", "passLogin"], Late: ["Closed", "timeOut"] },
+  Opening: { ...LEFT_TO_SESSION, Open: ["AwaitingInfo", "passLogin"], Late: ["Closed", "timeOut"] },
   AwaitingInfo: {
+    ...LEFT_TO_SESSION,
     CONNECT: ["Closed", "unexpected"],
     INFO: ["Done", "identify"],
     Late: ["Closed", "timeOut"],
   },
-  Done: { CONNECT: ["Closed", "unexpected"], INFO: ["Done", "passInfo"] },
+  Done: { ...LEFT_TO_SESSION, CONNECT: ["Closed", "unexpected"], INFO: ["Done", "passInfo"] },
 };
 
 class AdmittedHandshake extends Handshake<LoggedInSession, AdmittedStep, "Open"> {

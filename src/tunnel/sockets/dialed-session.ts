@@ -8,7 +8,12 @@
 import { loginFor } from "../../access/accounts/passwords.ts";
 import { optionsOf } from "../../connection/gateway/options.ts";
 import { type CloseReason, reasonOfError } from "../../connection/session/close.ts";
-import { type ActionOf, Handshake, type HandshakeTable } from "../../connection/session/handshake.ts";
+import {
+  type ActionOf,
+  Handshake,
+  type HandshakeTable,
+  LEFT_TO_SESSION,
+} from "../../connection/session/handshake.ts";
 import { aliveAt } from "../../connection/session/keepalive.ts";
 import { Kind } from "../../connection/session/kind.ts";
 import type { Address, Connection, Session, Successor } from "../../connection/session/session.ts";
@@ -330,6 +335,7 @@ export class DialedSession extends TunnelSession implements Successor {
 type DialedResult = "Open" | "Answered";
 
 const TOO_EARLY = {
+  ...LEFT_TO_SESSION,
   CONNECT: ["Closed", "unexpected"],
   Ping: ["Closed", "unexpected"],
   Interest: ["Closed", "unexpected"],
@@ -373,8 +379,8 @@ type LoginStep = "Opening" | "AwaitingAnswer" | "Done";
 
 const LOGIN_STEPS: HandshakeTable<LoginStep, DialedResult, ActionOf<DialedLoginHandshake>> = {
   Opening: { ...TOO_EARLY, INFO: ["Opening", "none"], Open: ["AwaitingAnswer", "open"] },
-  AwaitingAnswer: { Answered: ["Done", "confirm"] },
-  Done: { CONNECT: ["Closed", "unexpected"], INFO: ["Done", "passInfo"] },
+  AwaitingAnswer: { ...LEFT_TO_SESSION, Answered: ["Done", "confirm"] },
+  Done: { ...LEFT_TO_SESSION, CONNECT: ["Closed", "unexpected"], INFO: ["Done", "passInfo"] },
 };
 
 class DialedLoginHandshake extends Handshake<DialedSession, LoginStep, DialedResult> {
