@@ -34,59 +34,58 @@ export type OutboundAction =
   | "snapshot"
   | "finish";
 
-type Row = Partial<Record<OutboundEvent, readonly [OutboundMode, OutboundAction]>>;
+type Row = Record<OutboundEvent, readonly [next: OutboundMode, action: OutboundAction] | null>;
 
-/** If a cell is empty, the mode does not change and the event is only counted. Complete without an earlier
- *  Start deliberately has no cell. nats-server switches to interest-only in that case, and then loses
+/** If a cell is null, the mode does not change and the event is only counted. Complete without an earlier
+ *  Start is ignored deliberately. nats-server switches to interest-only in that case, and then loses
  *  messages, because the peer has never sent its interest. */
-export const OUTBOUND_TRANSITIONS = {
+export const OUTBOUND_TRANSITIONS: Readonly<Record<OutboundMode, Row>> = {
   Unknown: {
+    "RS+": null,
     "RS-": ["Optimistic", "addNoInterest"],
+    "A+": null,
     "A-": ["NoInterest", "forget"],
     Queue: ["Optimistic", "none"],
     Start: ["Transitioning", "snapshot"],
+    Complete: null,
   },
   NoInterest: {
+    "RS+": null,
     "RS-": ["Optimistic", "addNoInterest"],
     "A+": ["Optimistic", "open"],
+    "A-": null,
     Queue: ["Optimistic", "open"],
     Start: ["Transitioning", "snapshot"],
+    Complete: null,
   },
   Optimistic: {
     "RS+": ["Optimistic", "removeNoInterest"],
-    Queue: ["Optimistic", "none"],
     "RS-": ["Optimistic", "addNoInterest"],
     "A+": ["Optimistic", "open"],
     "A-": ["NoInterest", "forget"],
+    Queue: ["Optimistic", "none"],
     Start: ["Transitioning", "snapshot"],
+    Complete: null,
   },
   Transitioning: {
     "RS+": ["Transitioning", "add"],
-    Queue: ["Transitioning", "none"],
     "RS-": ["Transitioning", "drop"],
     "A+": ["Optimistic", "open"],
     "A-": ["NoInterest", "forget"],
+    Queue: ["Transitioning", "none"],
     Start: ["Transitioning", "snapshot"],
     Complete: ["InterestOnly", "finish"],
   },
   InterestOnly: {
     "RS+": ["InterestOnly", "add"],
-    Queue: ["InterestOnly", "none"],
     "RS-": ["InterestOnly", "drop"],
     "A+": ["Optimistic", "open"],
     "A-": ["NoInterest", "forget"],
+    Queue: ["InterestOnly", "none"],
     Start: ["Transitioning", "snapshot"],
+    Complete: null,
   },
-} as const satisfies Record<OutboundMode, Row>;
-
-/** Returns the next mode and the action; null for an empty cell. */
-export function nextOutbound(
-  mode: OutboundMode,
-  what: OutboundEvent,
-): readonly [OutboundMode, OutboundAction] | null {
-  const row: Row = OUTBOUND_TRANSITIONS[mode];
-  return row[what] ?? null;
-}
+};
 
 /** Returns why a snapshot begins, derived from the mode in which the start was received. */
 export function causeOfStart(mode: OutboundMode): TransitionCause {

@@ -83,41 +83,44 @@ export type InboundAction =
   | "snapshot"
   | "finish";
 
-type Row = Partial<Record<InboundEvent, readonly [InboundMode, InboundAction]>>;
+type Row = Record<InboundEvent, readonly [next: InboundMode, action: InboundAction] | null>;
 
-/** No action sends A- or A+, because neither may follow the account's start command (gateway.md §3.7). */
-export const INBOUND_TRANSITIONS = {
+/** If a cell is null, the mode does not change and nothing is sent. No action sends A- or A+, because neither
+ *  may follow the account's start command (gateway.md §3.7). */
+export const INBOUND_TRANSITIONS: Readonly<Record<InboundMode, Row>> = {
   Unknown: {
     Missed: ["Optimistic", "addNoInterest"],
     Full: ["Transitioning", "snapshot"],
+    First: null,
+    Last: null,
     Switch: ["Transitioning", "snapshot"],
+    Written: null,
   },
   Optimistic: {
     Missed: ["Optimistic", "addNoInterest"],
     Full: ["Transitioning", "snapshot"],
     First: ["Optimistic", "removeNoInterest"],
+    Last: null,
     Switch: ["Transitioning", "snapshot"],
+    Written: null,
   },
   Transitioning: {
+    Missed: null,
+    Full: null,
     First: ["Transitioning", "add"],
     Last: ["Transitioning", "drop"],
+    Switch: null,
     Written: ["InterestOnly", "finish"],
   },
   InterestOnly: {
+    Missed: null,
+    Full: null,
     First: ["InterestOnly", "add"],
     Last: ["InterestOnly", "drop"],
+    Switch: null,
+    Written: null,
   },
-} as const satisfies Record<InboundMode, Row>;
-
-/** Returns the next mode and the action. Returns null if the table has no entry for the event, in which case
- *  the mode stays the same and nothing is sent. */
-export function nextInbound(
-  mode: InboundMode,
-  what: InboundEvent,
-): readonly [InboundMode, InboundAction] | null {
-  const row: Row = INBOUND_TRANSITIONS[mode];
-  return row[what] ?? null;
-}
+};
 
 /** The accounts of an inbound connection, by id. Their ids stay reserved until the connection is closed.
  *  Otherwise a removed account's id could be reused for another account, which would get the wrong rules. */

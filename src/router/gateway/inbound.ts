@@ -21,12 +21,12 @@ import { Op } from "../../protocol/op.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
 import type { InboundHost } from "./host.ts";
 import {
+  INBOUND_TRANSITIONS,
   type InboundAccount,
   InboundAccounts,
   type InboundAction,
   type InboundEvent,
   newAccount,
-  nextInbound,
 } from "./inbound-account.ts";
 import { InboundHandshake } from "./inbound-handshake.ts";
 import { InboundMemory } from "./inbound-memory.ts";
@@ -360,7 +360,7 @@ export class GatewayInbound extends GatewaySession {
   }
 
   #transition(account: number, state: InboundAccount, what: InboundEvent): InboundAction {
-    const step = nextInbound(state.mode, what);
+    const step = INBOUND_TRANSITIONS[state.mode][what];
     if (step === null) return "none";
     this.modes.enter(account, state, step[0], this.#now);
     return step[1];

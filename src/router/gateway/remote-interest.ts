@@ -8,7 +8,7 @@ import { MEMORY_KEY } from "../../access/budgets/region-budget.ts";
 import { ModeHistory, ModeSwitchLog, type TransitionCause } from "../../connection/gateway/mode-history.ts";
 import {
   causeOfStart,
-  nextOutbound,
+  OUTBOUND_TRANSITIONS,
   type OutboundAction,
   type OutboundEvent,
 } from "../../connection/gateway/outbound-modes.ts";
@@ -272,7 +272,7 @@ export class RemoteInterest {
   }
 
   #transition(state: OutboundAccount, what: OutboundEvent): OutboundAction {
-    const step = nextOutbound(state.mode, what);
+    const step = OUTBOUND_TRANSITIONS[state.mode][what];
     if (step === null) {
       state.ignored++;
       return "none";

@@ -117,7 +117,7 @@ export class TunnelFailover {
     if (event === "Recovered") this.#mayBeStalled = false;
     if (event === "Silent" && this.state === "Draining" && !this.mayLeavePeer(now)) return;
     const next = FAILOVER[this.state][event];
-    if (next === undefined || this.session.closing !== null) return;
+    if (next === null || this.session.closing !== null) return;
     const obstacle = ["Leaving", "Draining", "Failed"].includes(next) ? this.#obstacle(now) : null;
     if (next === "Leaving" && obstacle !== null) return;
     if (cause !== "" && this.state !== "Draining") this.#cause = cause;

@@ -49,7 +49,7 @@ export type FailoverEvent =
 const WORKING = { Silent: "Suspect", Disconnected: "Broken", Ended: "Failed", stopped: "Draining" } as const;
 
 /**
- * The next state for each state and event. An event without an entry is ignored. A connection that cannot
+ * The next state for each state and event, or null if the state ignores the event. A connection that cannot
  * fail over is closed instead of entering Draining or Failed, and stays Connected instead of entering
  * Leaving.
  *
@@ -58,20 +58,91 @@ const WORKING = { Silent: "Suspect", Disconnected: "Broken", Ended: "Failed", st
  * silence ends Draining only if the remote server's socket has closed.
  */
 export const FAILOVER: Readonly<
-  Record<FailoverState, Partial<Record<FailoverEvent, FailoverState | "Closed">>>
+  Record<FailoverState, Record<FailoverEvent, FailoverState | "Closed" | null>>
 > = {
-  Connected: { ...WORKING, leaving: "Leaving" },
-  Leaving: { ...WORKING, Found: "Draining" },
-  Suspect: { Recovered: "Connected", Disconnected: "Broken", Unreachable: "Failed", Ended: "Failed" },
-  Broken: { Recovered: "Connected", Unreachable: "Failed", Ended: "Failed", Down: "Closed", Late: "Closed" },
-  Draining: { Ended: "Failed", Disconnected: "Failed", Silent: "Failed" },
-  Failed: { Found: "Failed", FailedOver: "Joining", Down: "Closed", Late: "Closed" },
+  Connected: {
+    ...WORKING,
+    leaving: "Leaving",
+    ...ignores("Recovered", "Unreachable", "Found", "FailedOver", "Confirmed", "Down", "Late"),
+  },
+  Leaving: {
+    ...WORKING,
+    Found: "Draining",
+    ...ignores("leaving", "Recovered", "Unreachable", "FailedOver", "Confirmed", "Down", "Late"),
+  },
+  Suspect: {
+    Recovered: "Connected",
+    Disconnected: "Broken",
+    Unreachable: "Failed",
+    Ended: "Failed",
+    ...ignores("leaving", "stopped", "Silent", "Found", "FailedOver", "Confirmed", "Down", "Late"),
+  },
+  Broken: {
+    Recovered: "Connected",
+    Unreachable: "Failed",
+    Ended: "Failed",
+    Down: "Closed",
+    Late: "Closed",
+    ...ignores("leaving", "stopped", "Silent", "Disconnected", "Found", "FailedOver", "Confirmed"),
+  },
+  Draining: {
+    Ended: "Failed",
+    Disconnected: "Failed",
+    Silent: "Failed",
+    ...ignores(
+      "leaving",
+      "stopped",
+      "Recovered",
+      "Unreachable",
+      "Found",
+      "FailedOver",
+      "Confirmed",
+      "Down",
+      "Late",
+    ),
+  },
+  Failed: {
+    Found: "Failed",
+    FailedOver: "Joining",
+    Down: "Closed",
+    Late: "Closed",
+    ...ignores(
+      "leaving",
+      "stopped",
+      "Silent",
+      "Recovered",
+      "Disconnected",
+      "Ended",
+      "Unreachable",
+      "Confirmed",
+    ),
+  },
   Joining: {
     Confirmed: "Settling",
     Ended: "Failed",
     Disconnected: "Failed",
     Silent: "Failed",
     Late: "Closed",
+    ...ignores("leaving", "stopped", "Recovered", "Unreachable", "Found", "FailedOver", "Down"),
   },
-  Settling: { Late: "Connected", Ended: "Failed", Disconnected: "Failed" },
+  Settling: {
+    Late: "Connected",
+    Ended: "Failed",
+    Disconnected: "Failed",
+    ...ignores(
+      "leaving",
+      "stopped",
+      "Silent",
+      "Recovered",
+      "Unreachable",
+      "Found",
+      "FailedOver",
+      "Confirmed",
+      "Down",
+    ),
+  },
 };
+
+function ignores<Event extends FailoverEvent>(...events: Event[]): Record<NoInfer<Event>, null> {
+  return Object.fromEntries(events.map((event) => [event, null])) as Record<Event, null>;
+}

@@ -7,7 +7,7 @@ import type { Charge } from "../../access/budgets/allowance.ts";
 import { type ModeChange, ModeHistory, Transitions } from "../../connection/gateway/mode-history.ts";
 import {
   causeOfStart,
-  nextOutbound,
+  OUTBOUND_TRANSITIONS,
   type OutboundEvent,
   type OutboundMode,
 } from "../../connection/gateway/outbound-modes.ts";
@@ -107,7 +107,7 @@ export class TunnelAccounts {
 
   /** Advances the account's interest mode for a control line from the accepting nats-server. */
   heard(state: TunnelAccount, event: OutboundEvent, now: Millis): void {
-    const [mode, action] = nextOutbound(state.mode, event) ?? [state.mode, "none"];
+    const [mode, action] = OUTBOUND_TRANSITIONS[state.mode][event] ?? [state.mode, "none"];
     if (action === "snapshot") state.transitions.began(causeOfStart(state.mode), now);
     if (action === "finish") state.transitions.ended(now);
     this.modes.enter(state.account, state, mode, now);

@@ -3,13 +3,12 @@ import {
   INBOUND_TRANSITIONS,
   type InboundEvent,
   type InboundMode,
-  nextInbound,
 } from "../../../src/router/gateway/inbound-account.ts";
 
 const MODES: InboundMode[] = ["Unknown", "Optimistic", "Transitioning", "InterestOnly"];
 const TELLINGS: InboundEvent[] = ["Missed", "Full", "First", "Last", "Switch", "Written"];
 
-/** The transitions of gateway.md §3.4–§3.7, written again as `to/action`; a dash is an empty cell. Columns as
+/** The transitions of gateway.md §3.4–§3.7, written again as `to/action`; a dash is a null cell. Columns as
  *  in TELLINGS. */
 const EXPECTED: Record<InboundMode, string> = {
   Unknown: "Optimistic/addNoInterest Transitioning/snapshot - - Transitioning/snapshot -",
@@ -23,7 +22,7 @@ for (const mode of MODES) {
   const cells = EXPECTED[mode].split(" ");
   for (const [at, telling] of TELLINGS.entries()) {
     test(`inbound: in ${mode}, ${telling} leads to ${cells[at]}`, () => {
-      expect(nextInbound(mode, telling)?.join("/") ?? "-").toBe(cells[at]!);
+      expect(INBOUND_TRANSITIONS[mode][telling]?.join("/") ?? "-").toBe(cells[at]!);
     });
   }
 }
@@ -37,7 +36,7 @@ test("inbound: this test knows all rows and columns of the table", () => {
 test("inbound: after start, no transition leads back to Optimistic", () => {
   for (const mode of ["Transitioning", "InterestOnly"] as const) {
     for (const telling of TELLINGS) {
-      const step = nextInbound(mode, telling);
+      const step = INBOUND_TRANSITIONS[mode][telling];
       expect(["Transitioning", "InterestOnly"]).toContain(step?.[0] ?? mode);
     }
   }

@@ -1,6 +1,5 @@
 import { expect, test } from "bun:test";
 import {
-  nextOutbound,
   OUTBOUND_TRANSITIONS,
   type OutboundEvent,
   type OutboundMode,
@@ -11,7 +10,7 @@ import { complete, start, TestServer } from "../../support/test-server.ts";
 const MODES: OutboundMode[] = ["Unknown", "NoInterest", "Optimistic", "Transitioning", "InterestOnly"];
 const LINES: OutboundEvent[] = ["RS+", "RS-", "A+", "A-", "Start", "Complete", "Queue"];
 
-/** The transitions of gateway.md §3.3, §3.5, §3.7, written again as `to/action`; a dash is an empty cell.
+/** The transitions of gateway.md §3.3, §3.5, §3.7, written again as `to/action`; a dash is a null cell.
  *  Columns as in LINES. */
 const EXPECTED: Record<OutboundMode, string> = {
   Unknown: "- Optimistic/addNoInterest - NoInterest/forget Transitioning/snapshot - Optimistic/none",
@@ -48,7 +47,7 @@ for (const mode of MODES) {
   for (const [at, line] of LINES.entries()) {
     const cell = cells[at]!;
     test(`outbound: in ${mode}, ${line} leads to ${cell}`, () => {
-      expect(nextOutbound(mode, line)?.join("/") ?? "-").toBe(cell);
+      expect(OUTBOUND_TRANSITIONS[mode][line]?.join("/") ?? "-").toBe(cell);
     });
 
     test(`${line} in ${mode} changes the mode of the account, or is counted as ignored`, () => {

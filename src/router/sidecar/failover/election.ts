@@ -39,11 +39,12 @@ export type RegionEvent =
   /** A command, a stop, a reload or a better standby makes this server stand down for its peer. */
   | "yielded";
 
-/** The next role for each event. If several events happen at once, the first in the row counts. */
-export const ROLES: Readonly<Record<RegionRole, Partial<Record<RegionEvent, RegionRole>>>> = {
-  candidate: { superseded: "standby", noLeader: "active" },
-  standby: { noLeader: "active" },
-  active: { superseded: "standby", uncertain: "candidate", yielded: "standby" },
+/** The next role for each event, or null if the role ignores the event. If several events happen at once, the
+ *  first in the row counts. */
+export const ROLES: Readonly<Record<RegionRole, Record<RegionEvent, RegionRole | null>>> = {
+  candidate: { superseded: "standby", noLeader: "active", uncertain: null, yielded: null },
+  standby: { superseded: null, noLeader: "active", uncertain: null, yielded: null },
+  active: { superseded: "standby", noLeader: null, uncertain: "candidate", yielded: "standby" },
 };
 
 /** The election's inputs for one step. */
@@ -269,7 +270,8 @@ export class Election {
     this.#assertInvariants();
     this.#advanceTimers(seen);
     let happened: RegionEvent | null = null;
-    for (const [event, role] of Object.entries(ROLES[this.role]) as [RegionEvent, RegionRole][]) {
+    for (const [event, role] of Object.entries(ROLES[this.role]) as [RegionEvent, RegionRole | null][]) {
+      if (role === null) continue;
       const cause = this.#events[event](seen);
       if (cause === null) continue;
       if (this.role === "active" && cause === "degraded" && seen.reach.accountsUp > 0)

@@ -39,7 +39,9 @@ function take(scene: Scene, event: RegionEvent) {
 }
 
 const CELLS = Object.entries(ROLES).flatMap(([role, row]) =>
-  Object.entries(row).map(([event, next]) => [role, event, next] as [RegionRole, RegionEvent, RegionRole]),
+  Object.entries(row)
+    .filter(([, next]) => next !== null)
+    .map(([event, next]) => [role, event, next] as [RegionRole, RegionEvent, RegionRole]),
 );
 
 test.each(CELLS)("%s, on %s, becomes %s", (role, event, next) => {

@@ -38,7 +38,7 @@ test.each(seeds(FIRST_SEEDS))("a failover keeps its promises in seed %d", (seed)
 test("the stories reach each cell of the table", () => {
   for (let seed = 1; seed <= STORIES.length; seed++) if (!finished.has(seed)) run(seed);
   const cells = Object.entries(FAILOVER).flatMap(([state, row]) =>
-    Object.keys(row).map((event) => `${state} ${event}`),
+    Object.entries(row).flatMap(([event, next]) => (next === null ? [] : [`${state} ${event}`])),
   );
   expect(cells.filter((cell) => !reached.has(cell))).toEqual([]);
 });
