@@ -268,7 +268,7 @@ export class TunnelConnection {
     const { accepted, destination, tunnel } = this;
     const { serverName } = tunnel.options.identity;
     const target = destination.isOwnServer ? "its nats-server" : `any URL in ${destination.key}`;
-    accepted.noteError(why);
+    accepted.lastError = why;
     accepted.close("Destination Down", `tunnel "${serverName}" cannot reach ${target}`);
   }
 
@@ -300,7 +300,7 @@ export class TunnelConnection {
     tunnel.regions.get(this.region)?.refusedServer.admitted(accepted.login, accepted.remote.ip);
     const budget = tunnel.budgets.of(this.region);
     const wan = direction === "outbound" ? dialed : accepted;
-    wan.joinRegion(this.region);
+    wan.region = this.region;
     const relay = new Relay(this, accepted, dialed, budget);
     // Object.assign() returns this object with a type that includes the new fields.
     const common: Admitted = Object.assign(this, { accepted, dialed, wan, relay });

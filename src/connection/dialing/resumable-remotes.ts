@@ -149,7 +149,7 @@ export abstract class ResumableRemotes<
       return "elsewhere";
     }
     earlier.refuse("Not Resumed", why, null);
-    earlier.noteError(why);
+    earlier.lastError = why;
     super.opened(remote, session);
     return null;
   }
@@ -184,7 +184,7 @@ export abstract class ResumableRemotes<
     if (mayBeBalanced && failure.kind === "refused" && count < BALANCED_DIALS) return this.dial(remote);
     if (failedDials.outcome(all, mayBeBalanced) === "refused") {
       this.#failedDials.delete(session);
-      session.noteError(`"${this.serverOf(session).name}" has stopped: ${failure.why}`);
+      session.lastError = `"${this.serverOf(session).name}" has stopped: ${failure.why}`;
       session.refuse("Not Resumed", session.lastError, null);
     }
     super.dialFailed(remote, failure, now);

@@ -50,16 +50,14 @@ export const LINK_STATES: Readonly<Record<State, Record<Event, State>>> = {
   Closed: { defer: "Discarding", drained: "Closed", disconnected: "Closed", close: "Closed" },
 };
 
-/** Receives a link's input. The chunk is valid only during the call. */
-type InputHandler = (chunk: Uint8Array) => void;
-
 export abstract class LinkInput {
+  /** Receives the input in place of the session. It is for whatever is not the NATS protocol, such as a
+   *  proxy's response or a resumable link's frames. The chunk is valid only during the call. */
+  diversion: ((chunk: Uint8Array) => void) | null = null;
   #state: State = "Reading";
-  #transport: Transport;
   #session: Session | null = null;
   /** If it is null, only the number of lines is limited, and not the time. */
   #budget: InputBudget | null = null;
-  #diversion: InputHandler | null = null;
   /** Whether the timer of rest() is running, which it may do in any state. */
   #isResting = false;
   #resumedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -77,11 +75,10 @@ export abstract class LinkInput {
 
   constructor(
     protected readonly clock: Clock,
-    transport: Transport,
+    /** It is replaced when the connection gets another layer, such as TLS or WebSocket framing. */
+    public transport: Transport,
     private readonly origin: "accepted" | "solicited" = "solicited",
-  ) {
-    this.#transport = transport;
-  }
+  ) {}
 
   abstract flush(): void;
   abstract close(reason: CloseReason): void;
@@ -116,15 +113,6 @@ export abstract class LinkInput {
     this.#on("close");
   }
 
-  get transport(): Transport {
-    return this.#transport;
-  }
-
-  /** Continues on another layer of the same connection, such as TLS or WebSocket framing. */
-  switchTransport(transport: Transport): void {
-    this.#transport = transport;
-  }
-
   get session(): Session | null {
     return this.#session;
   }
@@ -141,23 +129,8 @@ export abstract class LinkInput {
     this.#session = null;
   }
 
-  /** Passes the input to `handler` in place of the session. It is for whatever is not the NATS protocol, such
-   *  as a proxy's response or a resumable link's frames. */
-  divertInput(handler: InputHandler): void {
-    this.#diversion = handler;
-  }
-
-  /** Passes the input to the session again, or to an `earlier` diversion. */
-  restoreInput(earlier: InputHandler | null = null): void {
-    this.#diversion = earlier;
-  }
-
-  get diversion(): InputHandler | null {
-    return this.#diversion;
-  }
-
   get canPause(): boolean {
-    return this.#transport.pause !== undefined;
+    return this.transport.pause !== undefined;
   }
 
   get deferredAt(): Millis {
@@ -175,7 +148,7 @@ export abstract class LinkInput {
 
   /** Handles the bytes of one read from the transport, after TLS has decrypted them. */
   data(chunk: Uint8Array): void {
-    if (this.#diversion !== null) return this.#diversion(chunk);
+    if (this.diversion !== null) return this.diversion(chunk);
     this.#linesLeft = LINES_MAX;
     this.dataPart(chunk);
   }

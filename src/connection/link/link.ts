@@ -96,13 +96,13 @@ export class Link extends LinkInput implements SessionLink {
   /** Begins to carry a resumable link, whose `handler` receives all further input. */
   carry(carried: CarriedLink, handler: (chunk: Uint8Array) => void): void {
     this.#carried = carried;
-    this.divertInput(handler);
+    this.diversion = handler;
   }
 
   /** Resets the transport without notifying the resumable link that it has carried. */
   stopCarrying(): void {
     this.#carried = null;
-    this.divertInput(() => {});
+    this.diversion = () => {};
     this.transport.terminate();
   }
 
@@ -312,7 +312,7 @@ export class Link extends LinkInput implements SessionLink {
   /** Begins an orderly close of the transport, and ignores further input. */
   endOutput(): void {
     if (this.diversion === IGNORE) return;
-    this.divertInput(IGNORE);
+    this.diversion = IGNORE;
     closeInOrder(this.transport, this.tls !== null || this.#isSecuring, this.clock);
   }
 }

@@ -88,9 +88,9 @@ export class TlsAcceptor {
     const timer = setTimeout(() => {
       if (sockets === undefined || link.isClosed) return;
       const { raw, secure } = sockets;
-      link.switchTransport(raw);
+      link.transport = raw;
       link.startTls = () => {
-        link.switchTransport(secure);
+        link.transport = secure;
       };
       this.accepting.begin(CLEAR);
     }, waitMillis);
@@ -100,12 +100,12 @@ export class TlsAcceptor {
   #acceptEither(waitMillis: Millis | null): void {
     const link = this.#link;
     let timer: Timer | undefined;
-    link.divertInput((chunk) => {
+    link.diversion = (chunk) => {
       clearTimeout(timer);
-      link.restoreInput();
+      link.diversion = null;
       if (link.session !== null && chunk[0] !== HANDSHAKE_RECORD) return link.data(chunk);
       if (this.accepting.mayHandshake()) this.#acceptInMemory(chunk);
-    });
+    };
     if (waitMillis === null) return this.accepting.begin(CLEAR);
     timer = setTimeout(() => {
       if (!link.isClosed) this.accepting.begin(CLEAR);
@@ -128,8 +128,8 @@ export class TlsAcceptor {
         driver.planTurn();
       },
     });
-    link.divertInput((chunk) => memory.feed(chunk));
-    link.switchTransport(memory);
+    link.diversion = (chunk) => memory.feed(chunk);
+    link.transport = memory;
     memory.feed(first);
   }
 }

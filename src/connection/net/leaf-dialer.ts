@@ -54,13 +54,13 @@ export class LeafDialer {
     const { url } = this.request;
     const reply = new ProxyReply();
     const { data: link } = socket;
-    link.divertInput((chunk) => {
+    link.diversion = (chunk) => {
       const answer = reply.feed(chunk);
       if (answer === null) return;
-      link.restoreInput();
+      link.diversion = null;
       if (answer.refusal !== null) return this.#attempt.fail(answer.refusal);
       this.#reached(socket, answer.rest);
-    });
+    };
     socket.write(connectRequest(proxy, url.host, url.port));
   }
 
@@ -107,7 +107,7 @@ export class LeafDialer {
       failed: (why) => {
         const { session } = link;
         if (session === null || link.isClosed) return;
-        session.noteError(`TLS handshake error: ${why}`);
+        session.lastError = `TLS handshake error: ${why}`;
         const fields = { ...session.fields, reason: "TLS Handshake Failure" };
         driver.core.world.log.error(`${session.name} - TLS leafnode handshake error: ${why}`, fields);
         link.close("TLS Handshake Failure");

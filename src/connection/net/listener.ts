@@ -147,7 +147,7 @@ export class Listener implements PortOwner {
       this.#guarded(socket, () => {
         if (link.isClosed) return;
         if (link.diversion !== diversion) socket.resume();
-        link.restoreInput(diversion);
+        link.diversion = diversion;
         start();
         // Flush inside the job, so that the write is charged to the output budget too.
         link.flush();
@@ -158,11 +158,11 @@ export class Listener implements PortOwner {
     socket.pause();
     // Even a paused socket may deliver input, if its peer has closed the connection. Without TLS, begin the
     // session at once to read that input. With TLS, just close, because the handshake can no longer finish.
-    link.divertInput((chunk) => {
+    link.diversion = (chunk) => {
       if (needsTls) return link.close("Client Closed");
       outputBudget.run(begin, true);
       link.data(chunk);
-    });
+    };
   }
 
   /** Runs `act`. If it throws, only this connection is closed. */
@@ -241,7 +241,7 @@ export class Listener implements PortOwner {
     const name = session?.name ?? (this.kind === "gateway" ? ip : `${ip}:${port}`);
     const hint = this.kind === "gateway" ? " (see gateway.tls on both sides)" : "";
     const line = `${name} - TLS${LOG_NAMES[this.kind]} handshake error: ${why}${hint}`;
-    if (session !== null) session.noteError(`TLS handshake error: ${why}`);
+    if (session !== null) session.lastError = `TLS handshake error: ${why}`;
     const kind = this.kind === "websocket" ? "client" : this.kind;
     const fields = { kind, peer: `${ip}:${port}`, reason: "TLS Handshake Failure" };
     // Bun cannot abort a dial. After an outage, each dial that the peer has given up still connects, and is

@@ -52,7 +52,7 @@ export function socketHandlers(
       if (alert === undefined) return closed(socket.data, "Read Error");
       const { session } = socket.data;
       const why = `TLS handshake error: the peer refuses our certificate (${alert.toLowerCase()})`;
-      if (session?.closing === null) session.noteError(why);
+      if (session?.closing === null) session.lastError = why;
       closed(socket.data, "TLS Handshake Failure", why);
     },
   };

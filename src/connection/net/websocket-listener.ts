@@ -110,7 +110,7 @@ class WebSocketLink extends Link {
     private readonly options: () => WebSocketOptions,
   ) {
     super(driver.clock, socket, "accepted");
-    this.divertInput((chunk) => this.#read(chunk));
+    this.diversion = (chunk) => this.#read(chunk);
   }
 
   /** Starts waiting for the HTTP request. Call it once the connection is open and any TLS handshake has
@@ -131,7 +131,7 @@ class WebSocketLink extends Link {
 
   override close(...reason: Parameters<Link["close"]>): void {
     clearTimeout(this.#timer);
-    this.divertInput(DROP);
+    this.diversion = DROP;
     super.close(...reason);
   }
 
@@ -146,9 +146,9 @@ class WebSocketLink extends Link {
     if (request === null) return this.#refuse({ status: 400, why: "invalid HTTP request" });
     let isEarly = this.#request.length > end + HEAD_END.length;
     this.#request = "";
-    this.divertInput(() => {
+    this.diversion = () => {
       isEarly = true;
-    });
+    };
     this.driver.outputBudget.run(() => {
       try {
         if (!this.isClosed) this.#check(request, isEarly);
@@ -187,8 +187,8 @@ class WebSocketLink extends Link {
         `${deflate ? `Sec-WebSocket-Extensions: ${DEFLATE}\r\n` : ""}\r\n`,
     );
     const framed = new AcceptedWebSocket(this.transport, deflate);
-    this.switchTransport(framed);
-    this.restoreInput();
+    this.transport = framed;
+    this.diversion = null;
     this.#frames = new FrameReader(deflate, {
       data: (part) => session.receive(part, clock.now()),
       ping: (payload) => framed.pong(payload),

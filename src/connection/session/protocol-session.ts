@@ -151,7 +151,7 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     this.reader.lineMax = lineMax;
     this.reader.payloadMax = SERVER_PAYLOAD_BYTES;
     this.reader.onSkipped = (isMessage) => {
-      this.noteTooLarge(this.lastActivity);
+      this.tooLargeAt = this.lastActivity;
       if (!isMessage) return;
       this.counters[Count.Dropped]!++;
       this.counters[Count.TooLarge]!++;
@@ -249,7 +249,7 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     const error = new WireError(fault, this.reader.where(this.name));
     this.log.error(error.message, { ...this.fields, reason: FAULTS[fault].close });
     this.close(FAULTS[fault].close, answer);
-    this.noteError(error.message);
+    this.lastError = error.message;
   }
 
   /** Returns the id of a subscription's queue group. If the account already has too many queue groups, it

@@ -81,6 +81,13 @@ export abstract class Session {
   readonly source = new MessageSource();
   /** If true, input is read in small chunks, and other connections are read in between. */
   readonly isLowPriority: boolean = false;
+  /** The peer's entry in `gateway.gateways`, or "*" if it is not listed. Connections of one entry share a
+   *  time budget in each turn. It is null if the peer is not another region, or has not logged in. */
+  region: string | null = null;
+  /** The text of the last -ERR or fault, for monitoring. */
+  lastError = "";
+  /** When a message or an interest line was last dropped for its size, in either direction. */
+  tooLargeAt: Millis = Number.NEGATIVE_INFINITY;
   /** Parses the input; null if the session does not read it as protocol lines. */
   protected readonly reader: LineReader | null = null;
   /** Input that is buffered while the session waits for a decision; null if input is read as it arrives. */
@@ -95,12 +102,9 @@ export abstract class Session {
   #transportRequest: "tls" | Successor | null = null;
   #resumable: ResumableState | null = null;
   #remote: Address;
-  #region: string | null = null;
   #isUrgent = false;
   #lastActivity: Millis;
-  #lastError = "";
   #lostBytes = 0;
-  #tooLargeAt: Millis = Number.NEGATIVE_INFINITY;
   #tooLargeSeen = 0;
 
   constructor(connection: Connection, { pingMillis, pingMax }: PingOptions) {
@@ -121,17 +125,6 @@ export abstract class Session {
 
   get remote(): Address {
     return this.#remote;
-  }
-
-  /** The peer's entry in `gateway.gateways`, or "*" if it is not listed. Connections of one entry share a
-   *  time budget in each turn. It is null if the peer is not another region, or has not logged in. */
-  get region(): string | null {
-    return this.#region;
-  }
-
-  /** Called once it is known which region the peer belongs to. */
-  joinRegion(region: string | null): void {
-    this.#region = region;
   }
 
   /** Whether the connection never waits behind other connections. */
@@ -285,22 +278,13 @@ export abstract class Session {
     this.keepalive.changeInterval(pingMillis, pingMax, now);
   }
 
-  /** When a message or an interest line was last dropped for its size, in either direction. */
-  get tooLargeAt(): Millis {
-    return this.#tooLargeAt;
-  }
-
-  noteTooLarge(at: Millis): void {
-    this.#tooLargeAt = at;
-  }
-
   /** Ages the pending output, updates its statistics, and logs periods of message loss. Call it several times
    *  per second. */
   observeOutput(now: Millis): void {
     this.egress.age(now, this.resumable?.sent?.unconfirmedBytes ?? 0);
     this.pendingAge.record(this.egress, now);
     this.#blockedWrite.observe(this.#link, this.egress, now);
-    if (this.counters[Count.TooLarge]! > this.#tooLargeSeen) this.#tooLargeAt = now;
+    if (this.counters[Count.TooLarge]! > this.#tooLargeSeen) this.tooLargeAt = now;
     this.#tooLargeSeen = this.counters[Count.TooLarge]!;
     const text = this.egress.queue?.drops.lossPeriod.update(now) ?? null;
     if (text !== null) this.log.warn(`${this.name} - ${text}`, { ...this.fields, reason: "Link Too Slow" });
@@ -388,7 +372,7 @@ export abstract class Session {
   protected movedTo(remote: Address, now: Millis): void {
     this.#remote = remote;
     this.#lastActivity = now;
-    this.#lastError = "";
+    this.lastError = "";
   }
 
   // ---- the resumable link ----
@@ -468,15 +452,6 @@ export abstract class Session {
     return this.#lostBytes;
   }
 
-  /** The text of the last -ERR or fault, for monitoring. */
-  get lastError(): string {
-    return this.#lastError;
-  }
-
-  noteError(text: string): void {
-    this.#lastError = text;
-  }
-
   /** Called when the transport has closed. If it returns true, the session continues without a transport, and
    *  lost() is not called. */
   survives(_reason: CloseReason, _now: Millis): boolean {
@@ -513,7 +488,7 @@ export abstract class Session {
   close(reason: CloseReason, answer: string | null = null, abort = false): void {
     if (this.closing !== null) return;
     if (answer !== null) {
-      this.#lastError = answer;
+      this.lastError = answer;
       // Send the -ERR last: the peer closes when it reads it, and would lose any later messages.
       if (this.egress.queue !== null) this.egress.queue.linesLast = true;
       this.egress.text(errorLine(answer));
@@ -551,7 +526,7 @@ export abstract class Session {
   /** Handles a fault in the transport's data, such as invalid compression. */
   transportFault(why: string): void {
     this.log.error(`${this.name} - ${why}`, { ...this.fields, reason: "Protocol Violation" });
-    this.#lastError = why;
+    this.lastError = why;
     this.close("Protocol Violation");
   }
 

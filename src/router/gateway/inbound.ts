@@ -415,7 +415,7 @@ export class GatewayInbound extends GatewaySession {
     const { gateway } = login.asked;
     this.#login = login;
     this.#gateway = gateway;
-    this.joinRegion(sharingRegionOf(this.options, gateway));
+    this.region = sharingRegionOf(this.options, gateway);
     this.#rules = rulesOf(this.host.options, gateway, this.core);
     this.#memory = new InboundMemory(this, this.host.budgets.of(gateway));
   }

@@ -89,7 +89,7 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
       );
     }
     if (info.gateway === self && isOwnRegion(self, session.gateway)) {
-      session.noteError(`${urlKey(session.url)} is "${self}" too; give each server its own gateway.name`);
+      session.lastError = `${urlKey(session.url)} is "${self}" too; give each server its own gateway.name`;
       return session.refuse("Duplicate Server Name", session.lastError, null);
     }
     if (info.gateway !== session.gateway) {
@@ -103,7 +103,7 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
       return session.log.warn(`${session.name} - Unknown gateway command ${info.command}`);
     if (info.serverName !== "" && info.serverName === serverName) {
       const text = `remote server has a duplicate name: "${info.serverName}"`;
-      session.noteError(text);
+      session.lastError = text;
       return session.refuse("Duplicate Server Name", text, null);
     }
     this.#info = info;
@@ -160,6 +160,6 @@ export class OutboundHandshake extends Handshake<GatewayOutbound, OutboundStep, 
   override timeOut(): void {
     const { session } = this;
     session.close("Stale Connection", "Stale Connection");
-    session.noteError(`no INFO from ${urlKey(session.url)} within ${FIRST_INFO_MILLIS / 1_000} s`);
+    session.lastError = `no INFO from ${urlKey(session.url)} within ${FIRST_INFO_MILLIS / 1_000} s`;
   }
 }

@@ -70,7 +70,7 @@ export class GatewayOutbound extends GatewaySession {
     this.reader.messageFault = "message-from-acceptor";
     this.useServerLimits();
     this.isRegionPeer = isOwnRegion(options.identity.gateway, gateway);
-    this.joinRegion(sharingRegionOf(options, gateway));
+    this.region = sharingRegionOf(options, gateway);
     const rules = rulesOf(options, gateway, core);
     this.memory = new OutboundMemory(this, host.budgets.of(gateway));
     this.#interest = new RemoteInterest(core, this, rules, new RemoteRows(core, this.id, this.memory));

@@ -40,7 +40,7 @@ export abstract class GatewaySession extends ProtocolSession {
 
   /** Handles the -ERR in the frame. */
   protected refusedByPeer(): void {
-    this.noteError(this.errorText);
+    this.lastError = this.errorText;
     this.refuse(reasonOfError(this.lastError) ?? "Client Closed", `Gateway Error ${this.lastError}`, null);
   }
 }

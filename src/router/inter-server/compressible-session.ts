@@ -44,7 +44,7 @@ export abstract class CompressibleSession extends ProtocolSession {
     const fault = this.decoder.feed(chunk, (plain) => this.read(plain, now), this.#mayDecode);
     if (fault === null || this.closing !== null) return;
     this.log.error(`${this.name} - Invalid compression: ${fault}`, { ...this.fields, reason: "Parse Error" });
-    this.noteError(fault);
+    this.lastError = fault;
     this.close("Parse Error");
   }
 

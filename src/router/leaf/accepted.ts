@@ -128,7 +128,7 @@ export class LeafAccepted extends LeafSession {
   protected onError(text: string): void {
     const said = reasonOfError(text);
     if (!this.ready && said === null) return this.close("Authentication Failure", "Authorization Violation");
-    this.noteError(text);
+    this.lastError = text;
     // An -ERR can come before CONNECT, if our INFO has shown the peer that it dialed the wrong address.
     const ends = said !== null && (!this.ready || ENDINGS.has(said));
     const reason = ends ? said : null;

@@ -180,7 +180,7 @@ export abstract class HubSession extends LeafSession {
 
   /** Logs why the hub cannot be used, and closes the connection. `answer` is the text of an optional -ERR. */
   fail(reason: CloseReason, why: string, answer: string | null = null): void {
-    this.noteError(why);
+    this.lastError = why;
     this.refuse(reason, `Leafnode connection to ${this.address}: ${why}`, answer);
   }
 

@@ -96,6 +96,6 @@ export class RefusedSizes {
     const known = this.#sizes.get(peer);
     if (known === undefined || now >= known.until) return;
     session.payload.assume(known);
-    session.noteTooLarge(known.until - REFUSED_SIZE_MILLIS);
+    session.tooLargeAt = known.until - REFUSED_SIZE_MILLIS;
   }
 }

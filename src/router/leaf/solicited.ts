@@ -63,7 +63,7 @@ export class LeafSolicited extends HubSession {
 
   protected onError(text: string): void {
     const isRepeated = text === this.lastError;
-    this.noteError(text);
+    this.lastError = text;
     if (/maximum subscriptions exceeded/i.test(text)) {
       this.refusedInterest.refused();
       // The hub sends this error for every refused line and every retry, so do not log repeats. Monitoring

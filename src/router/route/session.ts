@@ -315,7 +315,7 @@ export class RouteSession extends CompressibleSession {
   }
 
   #refusedByPeer(): void {
-    this.noteError(this.errorText);
+    this.lastError = this.errorText;
     // Do not log a refused dedicated route as an error. A server that is configured with dedicated routes
     // tries to open them, and does without them if the other end has none.
     if (/dedicated route/.test(this.lastError)) return this.close("Protocol Violation");

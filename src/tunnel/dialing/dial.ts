@@ -71,7 +71,7 @@ export class Dial {
     if (this.#isOver) return;
     const fault = this.#faultOf(session);
     if (fault !== null) {
-      session.noteError(fault);
+      session.lastError = fault;
       return session.close("Wrong Gateway");
     }
     this.#isOver = true;

@@ -320,7 +320,7 @@ export class TunnelFailover {
     const obstacle = isExpired ? null : this.#obstacle(now);
     if (obstacle !== null) {
       if (session.confirmed && session.lastError === "")
-        session.noteError(`${CANNOT_FAIL_OVER}: ${obstacle}`);
+        session.lastError = `${CANNOT_FAIL_OVER}: ${obstacle}`;
       return false;
     }
     this.sent.settle();
@@ -386,7 +386,7 @@ export class TunnelFailover {
 
   #close(detail: string): void {
     this.#finalFailure = this.dialFailure;
-    this.session.noteError(`${this.#cause}; ${detail}`);
+    this.session.lastError = `${this.#cause}; ${detail}`;
     this.session.close("Not Resumed", null, true);
   }
 

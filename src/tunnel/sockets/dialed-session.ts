@@ -364,7 +364,7 @@ class GreetingHandshake extends Handshake<DialedSession, GreetingStep, DialedRes
 
   override timeOut(): void {
     const { session } = this;
-    session.noteError(`no INFO within ${greetingMillisOf(session.dial) / 1_000} s`);
+    session.lastError = `no INFO within ${greetingMillisOf(session.dial) / 1_000} s`;
     session.close("Stale Connection", null, true);
   }
 }

@@ -118,7 +118,7 @@ export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
   protected closeForError(): void {
     const text = this.errorText.replace(/^'(.*)'$/, "$1");
     this.peerError = text;
-    this.noteError(text);
+    this.lastError = text;
     this.close(reasonOfError(text) ?? "Client Closed");
   }
 }

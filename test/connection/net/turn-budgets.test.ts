@@ -39,7 +39,7 @@ class SlowServer extends DrivenServer {
 
   webSocket(): MemorySocket {
     const socket = this.slowWrites(this.client("SUB big 1\r\n"));
-    socket.link.switchTransport(new AcceptedWebSocket(socket, true));
+    socket.link.transport = new AcceptedWebSocket(socket, true);
     return socket;
   }
 
