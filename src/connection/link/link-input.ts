@@ -34,30 +34,30 @@ const LAST_INPUT_MILLIS = 5;
  *  - Reading: input goes straight to the session.
  *  - Deferring: the transport is paused, and new input is buffered until drain() has processed all of it.
  *  - Finishing: the transport has closed, and the link stays open until its deferred input is processed.
+ *  - Finished: that input is processed, and the link is about to close.
  *  - Discarding: the link has closed, and the next drain() frees its deferred input.
  *  - Closed: the link has closed, and holds no input. */
-type State = "Reading" | "Deferring" | "Finishing" | "Discarding" | "Closed";
+type State = "Reading" | "Deferring" | "Finishing" | "Finished" | "Discarding" | "Closed";
 type Event = "defer" | "drained" | "disconnected" | "close";
 
-/** An event that has no cell leaves the state unchanged. */
-const STATES: Readonly<Record<State, Partial<Record<Event, State>>>> = {
-  Reading: { defer: "Deferring", close: "Closed" },
-  Deferring: { drained: "Reading", disconnected: "Finishing", close: "Discarding" },
-  Finishing: { drained: "Reading", close: "Discarding" },
-  Discarding: { drained: "Closed" },
-  Closed: { defer: "Discarding" },
+/** The next state for each state and event. */
+export const LINK_STATES: Readonly<Record<State, Record<Event, State>>> = {
+  Reading: { defer: "Deferring", drained: "Reading", disconnected: "Finished", close: "Closed" },
+  Deferring: { defer: "Deferring", drained: "Reading", disconnected: "Finishing", close: "Discarding" },
+  Finishing: { defer: "Finishing", drained: "Finished", disconnected: "Finishing", close: "Discarding" },
+  Finished: { defer: "Finishing", drained: "Finished", disconnected: "Finished", close: "Closed" },
+  Discarding: { defer: "Discarding", drained: "Closed", disconnected: "Discarding", close: "Discarding" },
+  Closed: { defer: "Discarding", drained: "Closed", disconnected: "Closed", close: "Closed" },
 };
 
-/** Receives a link's input. The chunk is valid only during the call. */
-type InputHandler = (chunk: Uint8Array) => void;
-
 export abstract class LinkInput {
+  /** Receives the input in place of the session. It is for whatever is not the NATS protocol, such as a
+   *  proxy's response or a resumable link's frames. The chunk is valid only during the call. */
+  diversion: ((chunk: Uint8Array) => void) | null = null;
   #state: State = "Reading";
-  #transport: Transport;
   #session: Session | null = null;
   /** If it is null, only the number of lines is limited, and not the time. */
   #budget: InputBudget | null = null;
-  #diversion: InputHandler | null = null;
   /** Whether the timer of rest() is running, which it may do in any state. */
   #isResting = false;
   #resumedAt: Millis = Number.NEGATIVE_INFINITY;
@@ -75,11 +75,10 @@ export abstract class LinkInput {
 
   constructor(
     protected readonly clock: Clock,
-    transport: Transport,
+    /** It is replaced when the connection gets another layer, such as TLS or WebSocket framing. */
+    public transport: Transport,
     private readonly origin: "accepted" | "solicited" = "solicited",
-  ) {
-    this.#transport = transport;
-  }
+  ) {}
 
   abstract flush(): void;
   abstract close(reason: CloseReason): void;
@@ -89,11 +88,11 @@ export abstract class LinkInput {
   protected abstract planDrain(): void;
 
   #on(event: Event): void {
-    this.#state = STATES[this.#state][event] ?? this.#state;
+    this.#state = LINK_STATES[this.#state][event];
   }
 
   get hasDeferredInput(): boolean {
-    return this.#state !== "Reading" && this.#state !== "Closed";
+    return this.#state !== "Reading" && this.#state !== "Finished" && this.#state !== "Closed";
   }
 
   get isClosed(): boolean {
@@ -114,15 +113,6 @@ export abstract class LinkInput {
     this.#on("close");
   }
 
-  get transport(): Transport {
-    return this.#transport;
-  }
-
-  /** Continues on another layer of the same connection, such as TLS or WebSocket framing. */
-  switchTransport(transport: Transport): void {
-    this.#transport = transport;
-  }
-
   get session(): Session | null {
     return this.#session;
   }
@@ -139,23 +129,8 @@ export abstract class LinkInput {
     this.#session = null;
   }
 
-  /** Passes the input to `handler` in place of the session. It is for whatever is not the NATS protocol, such
-   *  as a proxy's response or a resumable link's frames. */
-  divertInput(handler: InputHandler): void {
-    this.#diversion = handler;
-  }
-
-  /** Passes the input to the session again, or to an `earlier` diversion. */
-  restoreInput(earlier: InputHandler | null = null): void {
-    this.#diversion = earlier;
-  }
-
-  get diversion(): InputHandler | null {
-    return this.#diversion;
-  }
-
   get canPause(): boolean {
-    return this.#transport.pause !== undefined;
+    return this.transport.pause !== undefined;
   }
 
   get deferredAt(): Millis {
@@ -173,7 +148,7 @@ export abstract class LinkInput {
 
   /** Handles the bytes of one read from the transport, after TLS has decrypted them. */
   data(chunk: Uint8Array): void {
-    if (this.#diversion !== null) return this.#diversion(chunk);
+    if (this.diversion !== null) return this.diversion(chunk);
     this.#linesLeft = LINES_MAX;
     this.dataPart(chunk);
   }
