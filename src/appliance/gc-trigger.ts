@@ -9,7 +9,7 @@ const CHECK_MILLIS: Millis = 200;
 /**
  * Collect when memory has grown by this factor. It is relative, because collecting a large heap takes longer.
  */
-const GROWTH = 1.1;
+const GROWTH_FACTOR = 1.1;
 
 export class GcTrigger {
   #checkedAt: Millis = 0;
@@ -28,7 +28,7 @@ export class GcTrigger {
     const bytes = this.measure();
     if (bytes === null) return;
     this.#leastBytes = Math.min(this.#leastBytes, bytes);
-    if (bytes < this.#leastBytes * GROWTH) return;
+    if (bytes < this.#leastBytes * GROWTH_FACTOR) return;
     this.#leastBytes = bytes;
     this.collect();
   }

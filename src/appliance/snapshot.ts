@@ -10,7 +10,7 @@ import { replaceFile } from "./tunnel-host.ts";
 /** The version of the file's format. Increase it whenever ServerSettings or the tree of a parsed nats.conf
  *  changes, because after an upgrade the file was written by the previous release. A file in another format
  *  is ignored. */
-const FORMAT = 2;
+const FORMAT_VERSION = 2;
 
 export class Snapshot {
   /** The settings with which the nats-server started. After the server restarts, this is null until the
@@ -30,7 +30,7 @@ export class Snapshot {
     if (file === null || "problem" in file) return;
     try {
       const { format, serverId, settings } = JSON.parse(file.text, revive);
-      if (format === FORMAT) [this.#serverId, this.settings] = [serverId, settings];
+      if (format === FORMAT_VERSION) [this.#serverId, this.settings] = [serverId, settings];
     } catch {
       // Ignore a damaged file. The tunnel then takes its settings from nats.conf.
     }
@@ -62,7 +62,10 @@ export class Snapshot {
     const { path, settings } = this;
     if (path === null || settings === null) return;
     try {
-      replaceFile(path, JSON.stringify({ format: FORMAT, serverId: this.#serverId, settings }, replace));
+      replaceFile(
+        path,
+        JSON.stringify({ format: FORMAT_VERSION, serverId: this.#serverId, settings }, replace),
+      );
     } catch (error) {
       log.warn(`Settings not saved; a restart will apply all nats.conf edits: ${(error as Error).message}`);
       // An outdated file could bring back a removed `pinned_certs` entry.

@@ -39,7 +39,7 @@ const ADMIN_ENDPOINTS: Readonly<Record<string, string>> = {
   "log.txt": "/-/log",
 };
 
-const MODE = 0o600;
+const FILE_MODE = 0o600;
 
 /** The maximum total length of all files, in characters. */
 const CONTENT_LENGTH_MAX = 2 * RESPONSE_BYTES_MAX;
@@ -60,7 +60,7 @@ export async function diagnose(server: ServerClient, { flags }: Invocation, out:
   }
   try {
     // "wx" neither replaces a file nor follows a symbolic link that another user has put there.
-    writeFileSync(file, archive, { flag: "wx", mode: MODE });
+    writeFileSync(file, archive, { flag: "wx", mode: FILE_MODE });
   } catch (error) {
     const why = (error as { code?: string }).code === "EEXIST" ? "already exists" : (error as Error).message;
     throw new Error(`${file}: ${why}`);

@@ -17,8 +17,8 @@ const INLINE_BYTES = 64;
 const LONG_BYTES = 512;
 const LONG_SLOTS = 256;
 const WAYS = 2;
-/** Each slot has FIELDS words in #meta, at the following offsets. */
-const FIELDS = 6;
+/** Each slot has SLOT_WORDS words in #meta, at the following offsets. */
+const SLOT_WORDS = 6;
 const HASH = 0;
 const KEY = 1;
 const LENGTH = 2;
@@ -51,7 +51,7 @@ export class InterestCache<T> {
     slots: number,
     private readonly generations: Generations,
   ) {
-    this.#meta = new Int32Array(slots * FIELDS);
+    this.#meta = new Int32Array(slots * SLOT_WORDS);
     this.#subjects = new Uint8Array(slots * INLINE_BYTES);
     this.#long = new Array<Uint8Array | undefined>(slots).fill(undefined);
     this.#values = new Array<T | undefined>(slots).fill(undefined);
@@ -72,7 +72,7 @@ export class InterestCache<T> {
     const key = (account << SOURCE_BITS) | source;
     const first = this.#first(hash, to - from);
     for (let slot = first; slot < first + WAYS; slot++) {
-      const at = slot * FIELDS;
+      const at = slot * SLOT_WORDS;
       if (meta[at + HASH] !== hash || meta[at + KEY] !== key || meta[at + LENGTH] !== to - from) continue;
       if (this.#isCurrent(at) && this.#holds(slot, buf, from, to)) return this.#values[slot];
     }
@@ -94,7 +94,7 @@ export class InterestCache<T> {
     const key = (account << SOURCE_BITS) | source;
     const slot = this.#victim(this.#first(hash, to - from));
     const meta = this.#meta;
-    const at = slot * FIELDS;
+    const at = slot * SLOT_WORDS;
     meta[at + HASH] = hash;
     meta[at + KEY] = key;
     meta[at + LENGTH] = to - from;
@@ -112,11 +112,11 @@ export class InterestCache<T> {
   /** Advances to the next slot, and empties it if it holds a large value (one whose weight is above 0). */
   #evictNext(): void {
     this.#evicted = (this.#evicted + 1) % this.#values.length;
-    if (this.#meta[this.#evicted * FIELDS + WEIGHT] !== 0) this.#evict(this.#evicted);
+    if (this.#meta[this.#evicted * SLOT_WORDS + WEIGHT] !== 0) this.#evict(this.#evicted);
   }
 
   #evict(slot: number): void {
-    const at = slot * FIELDS + WEIGHT;
+    const at = slot * SLOT_WORDS + WEIGHT;
     this.#weight -= this.#meta[at]!;
     this.#meta[at] = 0;
     this.#values[slot] = this.#long[slot] = undefined;
@@ -133,7 +133,7 @@ export class InterestCache<T> {
 
   #releaseOutdated(first: number, end: number): void {
     for (let slot = first; slot < end; slot++)
-      if (this.#values[slot] !== undefined && !this.#isCurrent(slot * FIELDS)) this.#evict(slot);
+      if (this.#values[slot] !== undefined && !this.#isCurrent(slot * SLOT_WORDS)) this.#evict(slot);
   }
 
   /** The number of values, including outdated ones. */
@@ -150,7 +150,7 @@ export class InterestCache<T> {
    *  take turns. */
   #victim(first: number): number {
     for (let slot = first; slot < first + WAYS; slot++) {
-      if (this.#values[slot] === undefined || !this.#isCurrent(slot * FIELDS)) return slot;
+      if (this.#values[slot] === undefined || !this.#isCurrent(slot * SLOT_WORDS)) return slot;
     }
     this.#nextWay = (this.#nextWay + 1) % WAYS;
     return first + this.#nextWay;

@@ -14,8 +14,8 @@ const decoder = new TextDecoder("utf-8", { fatal: false, ignoreBOM: true });
 const latin1Of = (Buffer.prototype as unknown as { latin1Slice: (from: number, to: number) => string })
   .latin1Slice;
 
-/** textOf() represents a byte that is not UTF-8 as the lone surrogate ESCAPED + byte. */
-const ESCAPED = 0xdc00;
+/** textOf() represents a byte that is not UTF-8 as the lone surrogate ESCAPE_BASE + byte. */
+const ESCAPE_BASE = 0xdc00;
 const NON_ASCII = 0x80;
 
 /** Returns the UTF-8 bytes of a string. It is the inverse of textOf(). */
@@ -27,7 +27,7 @@ export function bytesOf(text: string): Uint8Array {
   for (let i = 0, at = 0; i < text.length; i++) {
     const code = text.codePointAt(i)!;
     const next = at + utf8Length(code);
-    if (code >= ESCAPED + NON_ASCII && code <= ESCAPED + 0xff) bytes[end++] = code - ESCAPED;
+    if (code >= ESCAPE_BASE + NON_ASCII && code <= ESCAPE_BASE + 0xff) bytes[end++] = code - ESCAPE_BASE;
     else end = copyBytes(bytes, at, next, bytes, end);
     if (code > 0xffff) i++;
     at = next;
@@ -55,7 +55,7 @@ function escapedTextOf(bytes: Uint8Array): string {
     if (code > 0xffff) {
       units[count++] = 0xd800 + ((code - 0x10000) >> 10);
       units[count++] = 0xdc00 + (code & 0x3ff);
-    } else units[count++] = code < 0 ? ESCAPED + bytes[at]! : code;
+    } else units[count++] = code < 0 ? ESCAPE_BASE + bytes[at]! : code;
     at += code < 0 ? 1 : utf8Length(code);
   }
   return Buffer.from(units.buffer, 0, 2 * count).toString("utf16le");

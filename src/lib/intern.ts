@@ -16,13 +16,13 @@ const USUAL_BYTES = 256;
 
 /** The fields stored for each name are its start, length, hash and reference count. For a free id, the first
  *  field is the next free id. */
-const WORDS = 4;
+const ENTRY_WORDS = 4;
 const START = 0;
 const LENGTH = 1;
 const HASH = 2;
 const REFERENCES = 3;
 const NEXT_FREE = START;
-const WORDS_MIN = 64 * WORDS;
+const WORDS_MIN = 64 * ENTRY_WORDS;
 
 /** Ids start at 1, so 0 means no name. */
 export class NameTable {
@@ -37,7 +37,7 @@ export class NameTable {
   #namesBytes = 0;
   #words = new Int32Array(WORDS_MIN);
   /** For each name, the peer that added it. The name counts against that peer's share of the capacity. */
-  #addedBy = new Float64Array(WORDS_MIN / WORDS);
+  #addedBy = new Float64Array(WORDS_MIN / ENTRY_WORDS);
   #slots = new Int32Array(SLOTS_MIN);
   /** The highest id in use so far, and the first free id below it. */
   #last = 0;
@@ -78,7 +78,7 @@ export class NameTable {
     const length = to - from;
     if (!this.#shares.take(owner, costOf(length))) return 0;
     const id = this.#newId();
-    const at = id * WORDS;
+    const at = id * ENTRY_WORDS;
     this.#makeRoom(length);
     this.#words[at + START] = this.#namesEnd;
     this.#words[at + LENGTH] = length;
@@ -95,14 +95,14 @@ export class NameTable {
 
   /** Increments the name's reference count. */
   hold(id: number): void {
-    this.#words[id * WORDS + REFERENCES]!++;
+    this.#words[id * ENTRY_WORDS + REFERENCES]!++;
     if (id === this.#unused) this.#unused = 0;
   }
 
   /** Decrements the name's reference count. At 0, the id is valid only until another name is added or loses
    *  its last reference. */
   release(id: number): void {
-    if (--this.#words[id * WORDS + REFERENCES]! > 0) return;
+    if (--this.#words[id * ENTRY_WORDS + REFERENCES]! > 0) return;
     this.#dropUnused();
     this.#unused = id;
   }
@@ -122,8 +122,8 @@ export class NameTable {
     if (!this.#has(id)) return "";
     let text = this.#texts.get(id);
     if (text === undefined) {
-      const start = this.#words[id * WORDS + START]!;
-      text = textOf(this.#names, start, start + this.#words[id * WORDS + LENGTH]!);
+      const start = this.#words[id * ENTRY_WORDS + START]!;
+      text = textOf(this.#names, start, start + this.#words[id * ENTRY_WORDS + LENGTH]!);
       this.#texts.set(id, text);
     }
     return text;
@@ -133,8 +133,8 @@ export class NameTable {
     if (!this.#has(id)) return NONE;
     let bytes = this.#bytes.get(id);
     if (bytes === undefined) {
-      const start = this.#words[id * WORDS + START]!;
-      bytes = this.#names.slice(start, start + this.#words[id * WORDS + LENGTH]!);
+      const start = this.#words[id * ENTRY_WORDS + START]!;
+      bytes = this.#names.slice(start, start + this.#words[id * ENTRY_WORDS + LENGTH]!);
       this.#bytes.set(id, bytes);
     }
     return bytes;
@@ -142,22 +142,24 @@ export class NameTable {
 
   /** Returns the length of a name in bytes; 0 for the id 0. */
   length(id: number): number {
-    return this.#words[id * WORDS + LENGTH]!;
+    return this.#words[id * ENTRY_WORDS + LENGTH]!;
   }
 
   #has(id: number): boolean {
-    return id > 0 && id <= this.#last && (this.#words[id * WORDS + REFERENCES]! > 0 || id === this.#unused);
+    return (
+      id > 0 && id <= this.#last && (this.#words[id * ENTRY_WORDS + REFERENCES]! > 0 || id === this.#unused)
+    );
   }
 
   #newId(): number {
     const id = this.#free;
     if (id !== 0) {
-      this.#free = this.#words[id * WORDS + NEXT_FREE]!;
+      this.#free = this.#words[id * ENTRY_WORDS + NEXT_FREE]!;
       return id;
     }
     const fresh = ++this.#last;
     if (fresh === this.#addedBy.length) {
-      this.#words = grown(this.#words, (fresh + 1) * WORDS);
+      this.#words = grown(this.#words, (fresh + 1) * ENTRY_WORDS);
       this.#addedBy = grown(this.#addedBy, fresh + 1);
     }
     return fresh;
@@ -167,7 +169,7 @@ export class NameTable {
     const id = this.#unused;
     if (id === 0) return;
     this.#unused = 0;
-    const at = id * WORDS;
+    const at = id * ENTRY_WORDS;
     const length = this.#words[at + LENGTH]!;
     this.#shares.give(this.#addedBy[id]!, costOf(length));
     this.#vacate(id);
@@ -189,7 +191,7 @@ export class NameTable {
   #reset(): void {
     this.#names = new Uint8Array(NAMES_BYTES_MIN);
     this.#words = new Int32Array(WORDS_MIN);
-    this.#addedBy = new Float64Array(WORDS_MIN / WORDS);
+    this.#addedBy = new Float64Array(WORDS_MIN / ENTRY_WORDS);
     this.#slots = new Int32Array(SLOTS_MIN);
     this.#namesEnd = this.#last = this.#free = 0;
   }
@@ -200,10 +202,10 @@ export class NameTable {
     const slots = this.#slots;
     const words = this.#words;
     const mask = slots.length - 1;
-    let gap = words[id * WORDS + HASH]! & mask;
+    let gap = words[id * ENTRY_WORDS + HASH]! & mask;
     while (slots[gap] !== id) gap = (gap + 1) & mask;
     for (let at = (gap + 1) & mask; slots[at] !== 0; at = (at + 1) & mask) {
-      const own = words[slots[at]! * WORDS + HASH]! & mask;
+      const own = words[slots[at]! * ENTRY_WORDS + HASH]! & mask;
       if (((at - own) & mask) < ((at - gap) & mask)) continue;
       slots[gap] = slots[at]!;
       gap = at;
@@ -221,15 +223,16 @@ export class NameTable {
     let slot = hash & mask;
     for (;;) {
       const id = this.#slots[slot]!;
-      if (id === 0 || (this.#words[id * WORDS + HASH] === hash && this.#is(id, buf, from, to))) return slot;
+      if (id === 0 || (this.#words[id * ENTRY_WORDS + HASH] === hash && this.#is(id, buf, from, to)))
+        return slot;
       slot = (slot + 1) & mask;
     }
   }
 
   #is(id: number, buf: Uint8Array, from: number, to: number): boolean {
-    const start = this.#words[id * WORDS + START]!;
+    const start = this.#words[id * ENTRY_WORDS + START]!;
     const length = to - from;
-    if (this.#words[id * WORDS + LENGTH] !== length) return false;
+    if (this.#words[id * ENTRY_WORDS + LENGTH] !== length) return false;
     for (let i = 0; i < length; i++) if (buf[from + i] !== this.#names[start + i]) return false;
     return true;
   }
@@ -242,7 +245,7 @@ export class NameTable {
     for (let i = 0; i < old.length; i++) {
       const id = old[i]!;
       if (id === 0) continue;
-      let slot = this.#words[id * WORDS + HASH]! & mask;
+      let slot = this.#words[id * ENTRY_WORDS + HASH]! & mask;
       while (slots[slot] !== 0) slot = (slot + 1) & mask;
       slots[slot] = id;
     }
@@ -263,9 +266,9 @@ export class NameTable {
     let end = 0;
     for (const id of this.#slots) {
       if (id === 0) continue;
-      const start = this.#words[id * WORDS + START]!;
-      this.#words[id * WORDS + START] = end;
-      end = copyBytes(this.#names, start, start + this.#words[id * WORDS + LENGTH]!, names, end);
+      const start = this.#words[id * ENTRY_WORDS + START]!;
+      this.#words[id * ENTRY_WORDS + START] = end;
+      end = copyBytes(this.#names, start, start + this.#words[id * ENTRY_WORDS + LENGTH]!, names, end);
     }
     this.#names = names;
     this.#namesEnd = end;

@@ -15,7 +15,7 @@ export interface Output {
 const COUNTED_BYTES_MIN = 64 * 1024;
 /** The backlog counts as full if a single output holds more than this multiple of its `max_pending`, even if
  *  the region's budget has room. */
-const OUTPUT_LIMIT = 2;
+const PENDING_MAX_MULTIPLE = 2;
 
 export class ClusterBacklog {
   /** The maximum memory in bytes of all outputs together. */
@@ -34,7 +34,7 @@ export class ClusterBacklog {
     let sum = 0;
     for (const output of this.#outputs) {
       const { pendingBytes, pendingMax, queue } = output;
-      if (pendingBytes > pendingMax * OUTPUT_LIMIT || queue?.isOverBound === true) return true;
+      if (pendingBytes > pendingMax * PENDING_MAX_MULTIPLE || queue?.isOverBound === true) return true;
       if (pendingBytes < COUNTED_BYTES_MIN) this.#outputs.delete(output);
       else sum += output.heldBytes;
     }

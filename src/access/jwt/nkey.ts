@@ -13,12 +13,12 @@ const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
 
 /** The first byte of a public key gives its kind. Operator, account, user, server and cluster keys can sign,
  *  but curve keys cannot. */
-const USER = 20 << 3;
-const SIGNING_KINDS: readonly number[] = [14 << 3, 0, USER, 13 << 3, 2 << 3];
-const SEED = 18 << 3;
+const USER_PREFIX = 20 << 3;
+const SIGNING_KINDS: readonly number[] = [14 << 3, 0, USER_PREFIX, 13 << 3, 2 << 3];
+const SEED_PREFIX = 18 << 3;
 
 /** The first byte of each kind of public key that JWTs contain. */
-const OWNERS = { operator: 14 << 3, account: 0, user: USER, curve: 23 << 3 } as const;
+const OWNERS = { operator: 14 << 3, account: 0, user: USER_PREFIX, curve: 23 << 3 } as const;
 export type KeyOwner = keyof typeof OWNERS;
 
 const CHECKSUM_BYTES = 2;
@@ -103,7 +103,7 @@ function decodedSeed(text: string): Decoded | string {
   if (text.length !== SEED_LENGTH) return `it has ${text.length} characters instead of ${SEED_LENGTH}`;
   const raw = checked(text);
   if (typeof raw === "string") return raw;
-  if ((raw[0]! & 0xf8) !== SEED) return "it does not begin with S";
+  if ((raw[0]! & 0xf8) !== SEED_PREFIX) return "it does not begin with S";
   const kind = ((raw[0]! & 7) << 5) | (raw[1]! >> 3);
   if (!SIGNING_KINDS.includes(kind)) return "its key type cannot sign";
   return { kind, key: raw.subarray(2) };

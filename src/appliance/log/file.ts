@@ -17,7 +17,7 @@ import { basename, dirname, join } from "node:path";
 import type { Millis } from "../../lib/clock.ts";
 
 /** File mode of nats-server's log files: not readable by other users. */
-const MODE = 0o640;
+const FILE_MODE = 0o640;
 
 export interface LogFileOptions {
   /** Size in bytes after which the file is rotated; null: never. */
@@ -51,7 +51,7 @@ export class LogFile implements LogTarget {
     private readonly options: LogFileOptions,
     private readonly report: (message: string) => void,
   ) {
-    this.#handle = openSync(path, "a", MODE);
+    this.#handle = openSync(path, "a", FILE_MODE);
     this.#bytes = fstatSync(this.#handle).size;
   }
 
@@ -68,7 +68,7 @@ export class LogFile implements LogTarget {
 
   /** Creates a new file if the old one was moved. If that fails, the old file stays in use. */
   reopen(): boolean {
-    const handle = openSync(this.path, "a", MODE);
+    const handle = openSync(this.path, "a", FILE_MODE);
     closeSync(this.#handle);
     this.#handle = handle;
     this.#bytes = fstatSync(handle).size;

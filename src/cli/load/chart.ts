@@ -25,10 +25,10 @@ export interface Chart {
 
 export const WIDTH = 760;
 const HEIGHT = 340;
-const LEFT = 70;
-const RIGHT = 170;
-const TOP = 40;
-const BOTTOM = 46;
+const LEFT_MARGIN = 70;
+const RIGHT_MARGIN = 170;
+const TOP_MARGIN = 40;
+const BOTTOM_MARGIN = 46;
 const TICKS = 5;
 /** Distinguishable also with red-green color blindness. */
 export const COLORS = ["#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#555555"] as const;
@@ -57,12 +57,14 @@ export function lineChart({ title, unit, xUnit, ticks, isLog, lines }: Chart): s
     points.map((point) => point[1]),
     isLog,
   );
-  const across = (value: number): number => LEFT + part(x, value) * (WIDTH - LEFT - RIGHT);
-  const down = (value: number): number => HEIGHT - BOTTOM - part(y, value) * (HEIGHT - TOP - BOTTOM);
+  const across = (value: number): number =>
+    LEFT_MARGIN + part(x, value) * (WIDTH - LEFT_MARGIN - RIGHT_MARGIN);
+  const down = (value: number): number =>
+    HEIGHT - BOTTOM_MARGIN - part(y, value) * (HEIGHT - TOP_MARGIN - BOTTOM_MARGIN);
   const named = ticks.length > 0 ? ticks : evenly(x).map((value) => [value, figureText(value)] as const);
   const grid = evenly(y).map((value) => [
-    `<path d="M${LEFT} ${at(down(value))}H${WIDTH - RIGHT}" class="grid"/>`,
-    words(LEFT - 8, down(value) + 4, figureText(value), "end"),
+    `<path d="M${LEFT_MARGIN} ${at(down(value))}H${WIDTH - RIGHT_MARGIN}" class="grid"/>`,
+    words(LEFT_MARGIN - 8, down(value) + 4, figureText(value), "end"),
   ]);
   const drawn = lines.map(({ name, points: own, color: chosen, dashes = "none" }, index) => {
     const color = chosen ?? COLORS[index % COLORS.length]!;
@@ -70,21 +72,21 @@ export function lineChart({ title, unit, xUnit, ticks, isLog, lines }: Chart): s
       .filter(([, value]) => !isLog || value > 0)
       .map(([left, value]) => `${at(across(left))},${at(down(value))}`)
       .join(" ");
-    const key = TOP + 12 + index * 20;
+    const key = TOP_MARGIN + 12 + index * 20;
     return [
       `<polyline points="${path}" fill="none" stroke="${color}" stroke-width="2" stroke-dasharray="${dashes}"/>`,
-      `<line x1="${WIDTH - RIGHT + 14}" x2="${WIDTH - RIGHT + 34}" y1="${key}" y2="${key}" ` +
+      `<line x1="${WIDTH - RIGHT_MARGIN + 14}" x2="${WIDTH - RIGHT_MARGIN + 34}" y1="${key}" y2="${key}" ` +
         `stroke="${color}" stroke-width="3" stroke-dasharray="${dashes}"/>`,
-      words(WIDTH - RIGHT + 40, key + 4, name, "start"),
+      words(WIDTH - RIGHT_MARGIN + 40, key + 4, name, "start"),
     ];
   });
   return picture(HEIGHT, title, [
     ...grid.flat(),
     ...named
       .filter(([value]) => value >= x.min && value <= x.max)
-      .map(([value, name]) => words(across(value), HEIGHT - BOTTOM + 18, name, "middle")),
-    words(LEFT + (WIDTH - LEFT - RIGHT) / 2, HEIGHT - 8, xUnit, "middle"),
-    words(LEFT - 8, TOP - 14, unit, "end"),
+      .map(([value, name]) => words(across(value), HEIGHT - BOTTOM_MARGIN + 18, name, "middle")),
+    words(LEFT_MARGIN + (WIDTH - LEFT_MARGIN - RIGHT_MARGIN) / 2, HEIGHT - 8, xUnit, "middle"),
+    words(LEFT_MARGIN - 8, TOP_MARGIN - 14, unit, "end"),
     ...drawn.flat(),
   ]);
 }

@@ -4,8 +4,8 @@ import { type Measurement, TICK_MILLIS } from "./load-test.ts";
 import type { Gap, LoadStep, Workload } from "./report.ts";
 import { countsOf, percentilesOf } from "./tally.ts";
 
-const RATE_REACHED = 0.97;
-const CPU_SATURATED = 0.85;
+const RATE_SHARE_MIN = 0.97;
+const SATURATED_CPU_SHARE = 0.85;
 
 export const FAULTS = ["lost", "duplicated", "reordered"] as const;
 
@@ -19,7 +19,7 @@ export function stepOf(load: Workload, parts: readonly Measurement[]): Omit<Load
   const interrupted = parts.some((part) => part.interrupted);
 
   const hadBacklog = 1000 * (seconds - load.seconds) > backlogMillis(load);
-  const isShort = rate !== null && messages.sent + parts.length < RATE_REACHED * rate * load.seconds;
+  const isShort = rate !== null && messages.sent + parts.length < RATE_SHARE_MIN * rate * load.seconds;
   const missedRate = !interrupted && rate !== null && (isShort || hadBacklog);
   const missedBudget = budgetMillis !== null && (messages.delayMillis?.p99 ?? 0) > budgetMillis;
   const hasFault = FAULTS.some((fault) => messages[fault] + responses[fault] > 0);
@@ -60,8 +60,8 @@ function bottleneckOf(
   missedBudget: boolean,
 ): LoadStep["limitedBy"] {
   // A process that is never idle also reads late, which cannot be told from a slow deployment.
-  if (parts.some(({ cpu }) => cpu >= CPU_SATURATED)) return "generator";
-  if (parts.some(({ cpu, pausedShare }) => cpu + pausedShare >= CPU_SATURATED)) return "machine";
+  if (parts.some(({ cpu }) => cpu >= SATURATED_CPU_SHARE)) return "generator";
+  if (parts.some(({ cpu, pausedShare }) => cpu + pausedShare >= SATURATED_CPU_SHARE)) return "machine";
 
   // After a pause, the generator catches up in a burst, which can queue for as long as the pause lasted. That
   // shows in the 99th percentile only if the burst has more than 1% of the messages.
@@ -71,12 +71,12 @@ function bottleneckOf(
   const transitMillis = percentilesOf(parts.map((part) => part.transitDelays))?.p99 ?? 0;
   const isSlow = missedBudget
     ? transitMillis + blockedMillis - burstMillis + TICK_MILLIS > load.budgetMillis!
-    : blockedMillis - burstMillis > (1 - RATE_REACHED) * 1000 * load.seconds ||
+    : blockedMillis - burstMillis > (1 - RATE_SHARE_MIN) * 1000 * load.seconds ||
       transitMillis - burstMillis > backlogMillis(load);
   return isSlow ? "deployment" : "machine";
 }
 
 /** The last messages are always late by the path's latency. A longer delay than this indicates a backlog. */
 function backlogMillis({ seconds }: Workload): number {
-  return 1000 + (1 - RATE_REACHED) * 1000 * seconds;
+  return 1000 + (1 - RATE_SHARE_MIN) * 1000 * seconds;
 }

@@ -98,7 +98,7 @@ export function checkCompression(
 }
 
 /** Three round-trip thresholds separate the four compression levels. */
-const THRESHOLDS = 3;
+const THRESHOLD_COUNT = 3;
 
 /** Builds the compression options. A mode without thresholds gets nats-server's default thresholds. */
 export function compressionOf(
@@ -119,6 +119,6 @@ function thresholdsOf(written: readonly number[]): CompressionOptions["rttThresh
   const last = written.findLastIndex((millis) => millis > 0);
   const endless = Number.POSITIVE_INFINITY;
   const [first = endless, second = endless, third = endless] =
-    last + 1 < THRESHOLDS ? written.slice(0, Math.max(0, last)) : written;
+    last + 1 < THRESHOLD_COUNT ? written.slice(0, Math.max(0, last)) : written;
   return [first, second, third];
 }

@@ -5,7 +5,7 @@
 const LENGTH_MAX = 64;
 
 /** A word of this many letters may have two mistakes. */
-const LONG_WORD = 8;
+const LONG_WORD_LETTERS = 8;
 
 const SEPARATORS = /[_ -]/g;
 
@@ -37,7 +37,7 @@ function mistakesIn(written: string, meant: string): number {
  *  would turn `pub` into `sub`, `min` into `max`, or `import` into `export`. */
 function mistakesInWord(word: string, meant: string): number {
   const edits = editDistance(word, meant);
-  const isLong = Math.max(word.length, meant.length) >= LONG_WORD;
+  const isLong = Math.max(word.length, meant.length) >= LONG_WORD_LETTERS;
   const allowed = Number(isLong) + Number(word[0] === meant[0]);
   return edits <= allowed ? edits : Number.POSITIVE_INFINITY;
 }

@@ -1,12 +1,12 @@
 // Tracks the outage of a gateway, hub or route that this server dials: how long it has lasted, and how many
 // attempts have failed. A failed attempt is logged only if it is the first, has a new reason, or is a
-// multiple of REPORT_EVERY.
+// multiple of ATTEMPTS_PER_LOG_LINE.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { DownReason } from "../session/close.ts";
 
 /** The number of attempts between two log lines, while a remote keeps failing for the same reason. */
-const REPORT_EVERY = 60;
+const ATTEMPTS_PER_LOG_LINE = 60;
 
 /** The pause between dials doubles after this many failed rounds of all URLs, up to the maximum factor. */
 const ROUNDS_PER_DOUBLING = 10;
@@ -38,7 +38,7 @@ export class Outage {
     this.begin(now);
     this.attempts++;
     const { attempts } = this;
-    if (attempts !== 1 && attempts % REPORT_EVERY !== 0 && reason === this.#reported) return null;
+    if (attempts !== 1 && attempts % ATTEMPTS_PER_LOG_LINE !== 0 && reason === this.#reported) return null;
     this.#reported = reason;
     return attempts === 1 ? "attempt 1" : `attempt ${attempts}, down for ${this.#seconds(now)} s`;
   }

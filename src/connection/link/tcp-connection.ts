@@ -18,7 +18,7 @@ const CONGESTED_SECONDS = 3;
 const HEALTHY_SECONDS = 60;
 
 /** The weight of the latest sample in a TcpSample's moving averages. */
-const WEIGHT = 0.3;
+const SAMPLE_WEIGHT = 0.3;
 
 export type TcpOptions = Pick<SocketOptions, keyof SocketOptions>;
 
@@ -101,7 +101,7 @@ export class TcpConnection {
     const expectsAck = before.unacknowledgedSegments > 0 || isDroppedLocally;
     const rates = this.#perSecond;
     for (const count of ["acknowledgedBytes", "sentBytes", "retransmittedBytes"] as const)
-      rates[count] += WEIGHT * (info[count] - before[count] - rates[count]);
+      rates[count] += SAMPLE_WEIGHT * (info[count] - before[count] - rates[count]);
     return {
       isStuck: expectsAck && info.acknowledgedBytes === before.acknowledgedBytes,
       sendBufferBytes: info.bufferBytes,

@@ -6,7 +6,7 @@ import type { Millis } from "../../lib/clock.ts";
 import type { Log } from "../../lib/log.ts";
 
 /** The number of reserved descriptors, unless that is more than an eighth of the limit. */
-const RESERVED = 64;
+const RESERVED_MAX = 64;
 
 /** Minimum time between two log lines about refused connections. */
 const LOG_MILLIS: Millis = 60_000;
@@ -18,7 +18,7 @@ export class Descriptors {
 
   /** `max` is the system's limit for this process. */
   constructor(private readonly max = limitOfProcess()) {
-    this.reserved = Math.min(RESERVED, max >> 3);
+    this.reserved = Math.min(RESERVED_MAX, max >> 3);
   }
 
   /** Whether this descriptor is one of the reserved ones, which have the highest numbers. The system always

@@ -7,7 +7,7 @@ import type { SessionLink } from "./session-link.ts";
 export type KeepaliveAction = "none" | "ping" | "pong" | "stale";
 
 /** Number of round trips that are kept. `distanceMillis` is the shortest of them. */
-const SAMPLES = 4;
+const SAMPLES_MAX = 4;
 
 interface Input {
   readonly lastActivity: Millis;
@@ -160,7 +160,7 @@ export class Keepalive {
       const millis = Math.max(0, now - this.#pingSentAt);
       this.shortestMillis = this.#samples.length === 0 ? millis : Math.min(this.shortestMillis, millis);
       this.#samples.push(millis);
-      if (this.#samples.length > SAMPLES) this.#samples.shift();
+      if (this.#samples.length > SAMPLES_MAX) this.#samples.shift();
     }
     this.#unanswered = 0;
     this.#pingSentAt = NEVER;

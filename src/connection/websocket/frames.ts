@@ -7,7 +7,7 @@ import { deflated, INFLATE_STEP_BYTES, Inflater } from "./deflate.ts";
 const FINAL = 0x80;
 const COMPRESSED = 0x40;
 const MASKED = 0x80;
-const RESERVED = 0x30;
+const RESERVED_BITS = 0x30;
 
 const Opcode = { Continuation: 0, Text: 1, Binary: 2, Close: 8, Ping: 9, Pong: 10 } as const;
 
@@ -102,7 +102,7 @@ export class FrameReader {
     this.#left = this.#lengthOf(second & 0x7f);
     this.#at = 0;
     if ((second & 0x7f) === 127 && (this.#header[2]! & TOP_BIT) !== 0) return "invalid frame length";
-    if ((first & RESERVED) !== 0) return "reserved bits are set in a frame";
+    if ((first & RESERVED_BITS) !== 0) return "reserved bits are set in a frame";
     if ((second & MASKED) === 0) return "frame is not masked";
     if (isCompressed && (isControl || !this.deflate || opcode === Opcode.Continuation))
       return "unexpected compressed frame";

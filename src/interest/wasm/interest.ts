@@ -55,7 +55,7 @@ interface Code {
 
 /** The memory's initial size, and its maximum with 32-bit addresses, in pages of 64 KiB. The operating system
  *  commits a page only once it is written. */
-const PAGES = 44;
+const INITIAL_PAGES = 44;
 const PAGES_MAX = 65_536;
 
 export class InterestMemory {
@@ -73,7 +73,7 @@ export class InterestMemory {
   /** Called when subscriptions change the work of matching one message by `units`. `payer` is who is charged,
    *  such as a region; see src/access/budgets/match-budget.ts. Returns false to refuse an increase. */
   charge: (account: number, payer: number, units: number) => boolean = () => true;
-  readonly #memory = new WebAssembly.Memory({ initial: PAGES, maximum: PAGES_MAX });
+  readonly #memory = new WebAssembly.Memory({ initial: INITIAL_PAGES, maximum: PAGES_MAX });
 
   /** `keys` are the hash function's KEY_COUNT keys, which must be random odd numbers. */
   constructor(keys: BigUint64Array) {

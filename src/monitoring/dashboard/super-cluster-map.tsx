@@ -35,7 +35,7 @@ export const MAP_REGIONS_MAX = PLACES.length - 1;
 const NAMED_SERVERS_MAX = 3;
 
 /** The vertical offset, in pixels, that separates the lines for a link's two directions. */
-const APART = 5;
+const LINE_OFFSET_PIXELS = 5;
 
 export function SuperClusterMap({
   superCluster: { regions, links },
@@ -58,7 +58,7 @@ export function SuperClusterMap({
     <div class="map" style={{ "--height": `${height}px` }}>
       <svg class="lines" viewBox={`0 0 100 ${height}`} preserveAspectRatio="none" aria-hidden="true">
         {lines.map(({ link, from, to, isRightward }, i) => {
-          const shift = isRightward ? -APART : APART;
+          const shift = isRightward ? -LINE_OFFSET_PIXELS : LINE_OFFSET_PIXELS;
           const style = `track is-${DELIVERY_ICONS[link.state]}`;
           return (
             <line key={i} class={style} x1={from[0]} y1={from[1] + shift} x2={to[0]} y2={to[1] + shift} />

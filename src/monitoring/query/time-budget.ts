@@ -7,18 +7,19 @@ import type { Millis } from "../../lib/clock.ts";
 import { runSlice, type Sliced } from "./slices.ts";
 
 /**
- * Monitoring may use SHARE milliseconds for each millisecond that is not spent on monitoring. Unused
+ * Monitoring may use TIME_RATIO milliseconds for each millisecond that is not spent on monitoring. Unused
  * allowance accumulates up to BURST_MILLIS.
  */
-const SHARE = 0.2;
+const TIME_RATIO = 0.2;
 const BURST_MILLIS = 250;
 
 /** The bounds for the length of a slice, which is the longest that monitoring delays a message. The length is
- *  SLICE_OF_AGE times the time since work on the response began. Slices must grow because each pause lasts at
- *  least a millisecond: with only the shortest slices, a long response would take ten times its CPU time. */
+ *  SLICE_AGE_FRACTION times the time since work on the response began. Slices must grow because each
+ *  pause lasts at least a millisecond: with only the shortest slices, a long response would take ten times
+ *  its CPU time. */
 const SLICE_MILLIS_MIN: Millis = 0.1;
 const SLICE_MILLIS_MAX: Millis = 2;
-const SLICE_OF_AGE = 1 / 500;
+const SLICE_AGE_FRACTION = 1 / 500;
 
 /** How far the allowance can fall below zero. Without this limit, one long response could block monitoring
  *  for a minute. */
@@ -75,7 +76,7 @@ export class TimeBudget {
 
   async #inSlices<T>(work: () => Sliced<T>): Promise<T> {
     for (let left = this.#refilled(); left <= 0; left = this.#refilled()) {
-      await this.clock.sleep(Math.ceil(-left / SHARE) + 1);
+      await this.clock.sleep(Math.ceil(-left / TIME_RATIO) + 1);
     }
     this.#waiting--;
     return this.#finish(work(), this.clock.now());
@@ -95,7 +96,7 @@ export class TimeBudget {
   }
 
   #slice<T>(sliced: Sliced<T>, age: Millis): { readonly value: T } | null {
-    const millis = Math.min(Math.max(age * SLICE_OF_AGE, SLICE_MILLIS_MIN), SLICE_MILLIS_MAX);
+    const millis = Math.min(Math.max(age * SLICE_AGE_FRACTION, SLICE_MILLIS_MIN), SLICE_MILLIS_MAX);
     const startedAt = this.clock.now();
     try {
       return runSlice(sliced, millis, () => this.clock.now());
@@ -108,7 +109,7 @@ export class TimeBudget {
 
   #refilled(): Millis {
     const now = this.clock.now();
-    this.#left = Math.min(BURST_MILLIS, this.#left + (now - this.#at) * SHARE);
+    this.#left = Math.min(BURST_MILLIS, this.#left + (now - this.#at) * TIME_RATIO);
     this.#at = now;
     return this.#left;
   }

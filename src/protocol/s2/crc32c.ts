@@ -13,7 +13,7 @@ const LOW_MASK = (1 << LOW_BITS) - 1;
 const HIGH_SHIFT = 2 * LOW_BITS;
 
 /** Effect of a byte on the checksum one byte later. */
-const BYTE = makeTable(8, 1);
+const BYTE_TABLE = makeTable(8, 1);
 /** Effect of the low, middle and high bits of a word on the checksum STEP_BYTES later. */
 const STEP_LOW = makeTable(LOW_BITS, STEP_BYTES);
 const STEP_MIDDLE = makeTable(LOW_BITS, STEP_BYTES, LOW_BITS);
@@ -42,7 +42,7 @@ export function crc32c(buf: Uint8Array, from: number, to: number): number {
     crc = word(crc ^ fourth ^ view.getInt32(i + 12, true));
     i += STEP_BYTES;
   }
-  for (; i < to; i++) crc = (crc >>> 8) ^ BYTE[(crc ^ buf[i]!) & 0xff]!;
+  for (; i < to; i++) crc = (crc >>> 8) ^ BYTE_TABLE[(crc ^ buf[i]!) & 0xff]!;
   return ~crc >>> 0;
 }
 
@@ -63,7 +63,7 @@ function stepped(bits: number): number {
 
 function word(bits: number): number {
   let crc = bits;
-  for (let byte = 0; byte < 4; byte++) crc = (crc >>> 8) ^ BYTE[crc & 0xff]!;
+  for (let byte = 0; byte < 4; byte++) crc = (crc >>> 8) ^ BYTE_TABLE[crc & 0xff]!;
   return crc;
 }
 

@@ -76,7 +76,7 @@ export function shownMode(
 
 /** The entries per account id in `OutboundAccounts.#numbers`. The first is the account's number of interest
  *  rows plus one, or 0 if the account is not stored there. The second is when its snapshot was received. */
-const NUMBERS = 2;
+const NUMBERS_PER_ACCOUNT = 2;
 
 /** The accounts of an outbound connection. Most accounts become interest-only once and then do not change for
  *  hours. To save memory, such an account is stored as two numbers, and gets a state object on demand. */
@@ -111,7 +111,7 @@ export class OutboundAccounts {
     const kept = this.#kept.get(account);
     if (kept !== undefined) return kept;
     const state = this.get(account) ?? this.blank(account);
-    if (this.#isCompact(account)) this.#numbers[account * NUMBERS] = 0;
+    if (this.#isCompact(account)) this.#numbers[account * NUMBERS_PER_ACCOUNT] = 0;
     else this.added(account);
     this.#kept.set(account, state);
     return state;
@@ -120,8 +120,8 @@ export class OutboundAccounts {
   /** Stores a new account as interest-only: its complete snapshot was received in one batch, with `rows`
    *  subjects. */
   snapshotReceived(account: number, rows: number, at: Millis): void {
-    const place = account * NUMBERS;
-    if (place >= this.#numbers.length) this.#numbers = grown(this.#numbers, place + NUMBERS);
+    const place = account * NUMBERS_PER_ACCOUNT;
+    if (place >= this.#numbers.length) this.#numbers = grown(this.#numbers, place + NUMBERS_PER_ACCOUNT);
     if (!this.has(account)) this.added(account);
     this.#numbers[place] = rows + 1;
     this.#numbers[place + 1] = at;
@@ -136,7 +136,7 @@ export class OutboundAccounts {
 
   *keys(): IterableIterator<number> {
     yield* this.#kept.keys();
-    const count = this.#numbers.length / NUMBERS;
+    const count = this.#numbers.length / NUMBERS_PER_ACCOUNT;
     for (let account = 0; account < count; account++) if (this.#isCompact(account)) yield account;
   }
 
@@ -149,16 +149,16 @@ export class OutboundAccounts {
   }
 
   #isCompact(account: number): boolean {
-    const place = account * NUMBERS;
+    const place = account * NUMBERS_PER_ACCOUNT;
     return place < this.#numbers.length && this.#numbers[place] !== 0;
   }
 
   #expand(account: number): OutboundAccount {
     const state = this.blank(account);
-    const at = this.#numbers[account * NUMBERS + 1]!;
+    const at = this.#numbers[account * NUMBERS_PER_ACCOUNT + 1]!;
     state.mode = "InterestOnly";
     state.changed = changeOfSnapshot(account, at);
-    state.plainRows = this.#numbers[account * NUMBERS]! - 1;
+    state.plainRows = this.#numbers[account * NUMBERS_PER_ACCOUNT]! - 1;
     state.transitions.began("first", at);
     state.transitions.ended(at);
     return state;

@@ -29,7 +29,7 @@ const R = 0x52;
 const S = 0x53;
 const I = 0x49;
 /** Length of the shortest interest line: `RS+ A b` and a line end. */
-const SHORTEST_INTEREST = 9;
+const INTEREST_LINE_BYTES_MIN = 9;
 /** The estimated memory of an account: the bytes of its state, the bytes of its compiled rules, and the
  *  number of copies of its name. */
 const ACCOUNT_BYTES = 1_024;
@@ -305,13 +305,13 @@ export class RemoteInterest {
 
 /** @hot Whether the line at `at` may be an RS+, an RS-, or an INFO with a start or complete command. */
 function mayBeInterest(bytes: Uint8Array, at: number, length: number): boolean {
-  return length >= SHORTEST_INTEREST && (bytes[at] === I || (bytes[at] === R && bytes[at + 1] === S));
+  return length >= INTEREST_LINE_BYTES_MIN && (bytes[at] === I || (bytes[at] === R && bytes[at + 1] === S));
 }
 
 const INFO = bytesOf("INFO ");
 const KEY = '"gateway_cmd_payload":"';
 /** The offset in bytes of a template's two texts, which follow their lengths as 32-bit integers. */
-const TEXTS = 8;
+const TEXTS_OFFSET = 8;
 
 /** Templates of the peer's start and complete commands, with which WebAssembly recognizes these INFO lines
  *  without parsing JSON. A template consists of the text before the account's name and the text after it. */
@@ -330,11 +330,11 @@ export class CommandTemplates {
     if (at < KEY.length || text.indexOf(`"${payload}"`, at) >= 0) return;
     const before = bytesOf(text.slice(0, at));
     const after = bytesOf(text.slice(at + payload.length));
-    if (TEXTS + before.length + after.length > TEMPLATE_BYTES) return;
+    if (TEXTS_OFFSET + before.length + after.length > TEMPLATE_BYTES) return;
     const shape = this.bytes.subarray((command - 2) * TEMPLATE_BYTES);
     new Uint32Array(shape.buffer, shape.byteOffset).set([before.length, after.length]);
-    shape.set(before, TEXTS);
-    shape.set(after, TEXTS + before.length);
+    shape.set(before, TEXTS_OFFSET);
+    shape.set(after, TEXTS_OFFSET + before.length);
     this.version++;
   }
 }

@@ -17,7 +17,7 @@ import type { OutboundMemory } from "./outbound-memory.ts";
 
 /** Each batch of a snapshot invalidates cached receivers. If the account has at most this many no-interest
  *  subjects, only those subjects are invalidated. Otherwise the whole account is. */
-const NO_INTEREST_FEW = 32;
+const INVALIDATED_SUBJECTS_MAX = 32;
 const NOTHING = new Uint8Array(0);
 /** A row's tag says why the row exists. Each line that is stored as narrower patterns adds PART to the tags
  *  of those patterns' rows. ONLY_PART is set unless the remote has also sent the row's own pattern. Rows from
@@ -368,7 +368,7 @@ export class RemoteRows {
    *  every subject for which it has sent no RS-, so only results for the no-interest subjects change. */
   #invalidate({ account, mode, optimistic, noInterest }: OutboundAccount): void {
     const { generations, seed } = this.core;
-    if (mode !== "Transitioning" || !optimistic || noInterest.size > NO_INTEREST_FEW)
+    if (mode !== "Transitioning" || !optimistic || noInterest.size > INVALIDATED_SUBJECTS_MAX)
       return generations.bump(account);
     for (const subject of noInterest) {
       const bytes = bytesOf(subject);

@@ -30,7 +30,7 @@ const IN_RANGE = /^127\.(?:19[2-9]|2\d\d)\.\d+\.\d+(?::\d+)?$/;
 /** The number of URLs under which each loopback address is advertised. A nats-server picks one of a region's
  *  URLs at random. If it picks a real URL, the TLS handshake fails and it waits for a second. Listing the
  *  loopback address many times makes that unlikely, and adds 1.2 kB to each INFO. */
-const SPELLINGS = 32;
+const SPELLING_COUNT = 32;
 
 /** Returns the address at which the nats-server dials `region`. For the server's own region, it returns the
  *  address on which the server listens. */
@@ -45,7 +45,7 @@ export function hopAddress(
 
 /** Returns `count` different spellings of the region's `host:port`. They differ only in the port's leading
  *  zeros, which is enough because a nats-server compares URLs as strings. */
-export function hopUrls(hop: LoopbackHop, region: string, count = SPELLINGS): string[] {
+export function hopUrls(hop: LoopbackHop, region: string, count = SPELLING_COUNT): string[] {
   const { host, port } = hopAddress(hop, region);
   return Array.from({ length: count }, (_, zeros) => `${host}:${"0".repeat(zeros)}${port}`);
 }

@@ -32,9 +32,9 @@ import { ConnectionHealth, type TunnelInterestCache } from "./interest-cache.ts"
 /** An upper bound on the memory for one row, without its subject and queue group name. */
 const ROW_BYTES = 100;
 
-/** The two classes of rows are non-queue and queue subscriptions. ALL and GROUPS are bit masks of classes. */
+/** The two classes of rows are non-queue and queue subscriptions. A mask has one bit for each class. */
 const [PLAIN, GROUP] = [0, 1];
-const [ALL, GROUPS] = [0b11, 0b10];
+const [ALL_MASK, GROUPS_MASK] = [0b11, 0b10];
 
 /**
  * The flags of a subscription, which are kept in the `weight` field of its row. The row's `tag` field says
@@ -169,7 +169,7 @@ export class AdvertisedInterest {
       if (!this.#isCurrent) this.#incomplete.add(account);
       return !account.hasSnapshot;
     }
-    if (this.#incomplete.delete(account) && this.#isCurrent) this.#review(ALL);
+    if (this.#incomplete.delete(account) && this.#isCurrent) this.#review(ALL_MASK);
     return account.mode !== "InterestOnly";
   }
 
@@ -195,7 +195,7 @@ export class AdvertisedInterest {
    *  that it has. */
   snapshotsStarted(): void {
     this.#haveSnapshotsStarted = true;
-    if (this.#isCurrent) this.#review(ALL);
+    if (this.#isCurrent) this.#review(ALL_MASK);
   }
 
   /** Whether the current server has sent all of its interest, so that rows from earlier servers are stale. */
@@ -209,7 +209,7 @@ export class AdvertisedInterest {
     if (health === this.#health) return;
     this.#health = health;
     this.cache.healthChanged();
-    this.#review(GROUPS);
+    this.#review(GROUPS_MASK);
   }
 
   /** Pauses JetStream consumers until setReachable() is called, by withdrawing the subscriptions that they
@@ -226,7 +226,7 @@ export class AdvertisedInterest {
   setReachable(): void {
     if (!this.#isUnreachable) return;
     this.#isUnreachable = false;
-    this.#review(ALL);
+    this.#review(ALL_MASK);
   }
 
   /** Returns the subjects that consumers are delivering to, each as "ACCOUNT subject", and forgets them. */
@@ -244,7 +244,7 @@ export class AdvertisedInterest {
 
   advertisePostponed(): void {
     this.#postponed = null;
-    this.#review(ALL);
+    this.#review(ALL_MASK);
   }
 
   /** @hot Call it for each forwarded message. Returns false if the connection must be closed; see
@@ -262,12 +262,12 @@ export class AdvertisedInterest {
   }
 
   rulesChanged(): void {
-    this.#review(ALL);
+    this.#review(ALL_MASK);
   }
 
   /** Called when the queue groups of other connections have changed. */
   groupsChanged(): void {
-    if (this.#health !== ConnectionHealth.Good) this.#review(GROUPS);
+    if (this.#health !== ConnectionHealth.Good) this.#review(GROUPS_MASK);
   }
 
   /** Immediately advertises or withdraws this row, if the nats-server's view of it is wrong. */
@@ -285,7 +285,7 @@ export class AdvertisedInterest {
   clear(): void {
     this.#isClosed = true;
     this.cache.owners.delete(this.#line.owner);
-    this.#review(ALL);
+    this.#review(ALL_MASK);
   }
 
   // ---- rows ----

@@ -8,7 +8,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Flow, WaitingAccount } from "./backlog.ts";
-import { SURPLUS } from "./constants.ts";
+import { SURPLUS_FRACTION } from "./constants.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 import { isDue, isOverLimit } from "./link-limit.ts";
 import type { MessageSource, Receiver } from "./source.ts";
@@ -71,7 +71,8 @@ export class Backpressure {
     const isHeldBack = isPaused || (!isLongDistance && source?.clusterBacklog != null);
     // Pausing alone does not bound memory: thousands of sources may each add a message before they pause.
     const bound = queue.host.backlogBound;
-    if (!isHeldBack || bound.usedBytes > bound.bytesMax * (1 + SURPLUS)) refuseOver(queue, flow, bytesMax);
+    if (!isHeldBack || bound.usedBytes > bound.bytesMax * (1 + SURPLUS_FRACTION))
+      refuseOver(queue, flow, bytesMax);
   }
 }
 
@@ -90,7 +91,7 @@ function tryToPause(source: MessageSource, queue: FlowQueue, account: string): b
  *  is dropped. Otherwise the later messages of the account that pays are dropped too, until the link is back
  *  within the limit. The receiver then sees one gap instead of many, and a small message cannot slip through
  *  after larger ones were dropped. */
-function refuseOver(queue: FlowQueue, flow: Flow, bytesMax: number, surplus = SURPLUS): void {
+function refuseOver(queue: FlowQueue, flow: Flow, bytesMax: number, surplus = SURPLUS_FRACTION): void {
   const { account } = flow.backlog;
   const { backlogBound } = queue.host;
   if (queue.isOverBound) backlogBound.makeRoomFor(queue, queue.host.now());

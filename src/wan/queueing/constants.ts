@@ -146,7 +146,7 @@ export const DRAIN_MEASURED_MILLIS_MIN: Millis = 3_000;
 export const STALL_MILLIS: Millis = 2_000;
 /** A router starts dropping when a link exceeds its limit by this fraction, and stops when the link is back
  *  at the limit. Before it drops, it sends queue messages to other members, and may pause sources. */
-export const SURPLUS = 0.25;
+export const SURPLUS_FRACTION = 0.25;
 /** In a router, an account whose backlog is below this fraction of the limit may keep sending while the link
  *  is over the limit. */
 export const SMALL_FRACTION = 1 / 16;

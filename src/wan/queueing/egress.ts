@@ -23,7 +23,7 @@ import type { MessageSource } from "./source.ts";
 
 const NOTHING = new Uint8Array(0);
 /** The size of a new block is this multiple of the bytes written since the buffer was last empty. */
-const GROWTH = 8;
+const GROWTH_FACTOR = 8;
 /** After a partial write, a TLS socket may already have encrypted up to this many further bytes of the block.
  *  The next write must offer it the same bytes again. */
 export const OFFERED_BYTES_MAX = 64 * 1024;
@@ -450,7 +450,7 @@ export class Egress implements ArenaBlock {
   #grow(size: number): void {
     // Output that fills one block will probably fill more. So make the next block as large as the previous
     // burst, or a multiple of the current burst if that is larger.
-    const wanted = Math.max(this.#burstBytes, (this.position - this.#quietAt) * GROWTH);
+    const wanted = Math.max(this.#burstBytes, (this.position - this.#quietAt) * GROWTH_FACTOR);
     if (this.to > this.from) {
       this.#seal();
       this.#updateFull();

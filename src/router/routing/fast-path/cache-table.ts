@@ -26,9 +26,10 @@ interface AccountPlans {
 
 /** The separator in a cache key between the subject and the queue groups that the message names. */
 export const BAR = bytesOf(" | ");
-const WORD = 2;
-const DOUBLE = 3;
-const CACHE_LINE = 64;
+/** These shifts turn a byte address into an index of `words` or `floats`. */
+const WORD_SHIFT = 2;
+const FLOAT_SHIFT = 3;
+const CACHE_LINE_BYTES = 64;
 /** The number of plans that a generator processes before it yields. */
 const PLANS_AT_ONCE = 256;
 /** The cache counts as full when fewer bytes than this are free. It then accepts no new subjects, and uses
@@ -66,14 +67,14 @@ export class CacheTable {
 
   /** The number of messages that the last run forwarded. */
   get runMessages(): number {
-    return this.memory.words[this.#layout.RUN_MESSAGES >> WORD]!;
+    return this.memory.words[this.#layout.RUN_MESSAGES >> WORD_SHIFT]!;
   }
   get runPayloadBytes(): number {
-    return this.memory.floats[this.#layout.RUN_PAYLOAD_BYTES >> DOUBLE]!;
+    return this.memory.floats[this.#layout.RUN_PAYLOAD_BYTES >> FLOAT_SHIFT]!;
   }
   /** True if the last run wrote so much that it should be flushed before more is written. */
   get needsFlush(): boolean {
-    return this.memory.words[this.#layout.RUN_NEEDS_FLUSH >> WORD] === 1;
+    return this.memory.words[this.#layout.RUN_NEEDS_FLUSH >> WORD_SHIFT] === 1;
   }
 
   /** The number of cached plans. */
@@ -99,7 +100,7 @@ export class CacheTable {
   /** @hot Reports whether an entry may be stored in this slot. A full cache only updates the entries that it
    *  has. */
   admits(slot: number): boolean {
-    return !this.#isFull || this.memory.words[(slot + this.#layout.SLOT_ENTRY) >> WORD] !== 0;
+    return !this.#isFull || this.memory.words[(slot + this.#layout.SLOT_ENTRY) >> WORD_SHIFT] !== 0;
   }
 
   /** @hot Writes the entry for the key at the address `key`, and puts it in the key's slot. `counter` is
@@ -118,19 +119,20 @@ export class CacheTable {
     const layout = this.#layout;
     if (account >= layout.GENERATION_COUNT) return false;
     // An outdated entry is overwritten, so that changes of interest use up no memory.
-    const old = words[(slot + layout.SLOT_ENTRY) >> WORD]!;
-    const fits = old !== 0 && words[(old + layout.ENTRY_LENGTH) >> WORD] === keyBytes;
+    const old = words[(slot + layout.SLOT_ENTRY) >> WORD_SHIFT]!;
+    const fits = old !== 0 && words[(old + layout.ENTRY_LENGTH) >> WORD_SHIFT] === keyBytes;
     const entry = fits ? old : this.#allocate(layout.ENTRY_KEY + keyBytes);
     if (entry === 0) return false;
-    const subjectCounter = layout.SUBJECT_GENERATIONS + (counter << WORD);
-    words[(entry + layout.ENTRY_SCOPE) >> WORD] = scope;
-    words[(entry + layout.ENTRY_PLAN) >> WORD] = plan;
-    words[(entry + layout.ENTRY_ACCOUNT_COUNTER) >> WORD] = layout.GENERATIONS + (account << WORD);
-    words[(entry + layout.ENTRY_SUBJECT_COUNTER) >> WORD] = subjectCounter;
-    words[(entry + layout.ENTRY_VERSION) >> WORD] = generations.ofSubject(account, counter);
-    words[(entry + layout.ENTRY_LENGTH) >> WORD] = keyBytes;
+    const subjectCounter = layout.SUBJECT_GENERATIONS + (counter << WORD_SHIFT);
+    words[(entry + layout.ENTRY_SCOPE) >> WORD_SHIFT] = scope;
+    words[(entry + layout.ENTRY_PLAN) >> WORD_SHIFT] = plan;
+    words[(entry + layout.ENTRY_ACCOUNT_COUNTER) >> WORD_SHIFT] =
+      layout.GENERATIONS + (account << WORD_SHIFT);
+    words[(entry + layout.ENTRY_SUBJECT_COUNTER) >> WORD_SHIFT] = subjectCounter;
+    words[(entry + layout.ENTRY_VERSION) >> WORD_SHIFT] = generations.ofSubject(account, counter);
+    words[(entry + layout.ENTRY_LENGTH) >> WORD_SHIFT] = keyBytes;
     copyBytes(bytes, key, key + keyBytes, bytes, entry + layout.ENTRY_KEY);
-    words[(slot + layout.SLOT_ENTRY) >> WORD] = entry;
+    words[(slot + layout.SLOT_ENTRY) >> WORD_SHIFT] = entry;
     return true;
   }
 
@@ -179,8 +181,8 @@ export class CacheTable {
    *  exhausted. */
   #allocate(bytes: number): number {
     const { HEAP, HEAP_BYTES, HEAP_USED } = this.#layout;
-    const from = this.memory.words[HEAP_USED >> WORD]!;
-    const to = from + Math.ceil(bytes / CACHE_LINE) * CACHE_LINE;
+    const from = this.memory.words[HEAP_USED >> WORD_SHIFT]!;
+    const to = from + Math.ceil(bytes / CACHE_LINE_BYTES) * CACHE_LINE_BYTES;
     this.#isFull ||= to > HEAP_BYTES - RESERVE_BYTES;
     if (to > HEAP_BYTES) {
       // Do not clear the cache now, because the caller may still hold the address of a plan. The next call of
@@ -188,7 +190,7 @@ export class CacheTable {
       this.#clearAt = Number.NEGATIVE_INFINITY;
       return 0;
     }
-    this.memory.words[HEAP_USED >> WORD] = to;
+    this.memory.words[HEAP_USED >> WORD_SHIFT] = to;
     this.memory.bytes.fill(0, HEAP + from, HEAP + to);
     return HEAP + from;
   }
@@ -267,7 +269,7 @@ export class CacheTable {
     this.#shared = new WeakMap();
     const { TABLE, TABLE_SLOTS, SLOT_BYTES, HEAP_USED } = this.#layout;
     this.memory.bytes.fill(0, TABLE, TABLE + TABLE_SLOTS * SLOT_BYTES);
-    this.memory.words[HEAP_USED >> WORD] = 0;
+    this.memory.words[HEAP_USED >> WORD_SHIFT] = 0;
     this.#isFull = false;
     this.#clearAt = this.now() + CLEAR_MILLIS;
     this.outputs.reuseClosed();

@@ -8,8 +8,9 @@ import { meterWithheld } from "../receivers/targets.ts";
 import type { CacheTable } from "./cache-table.ts";
 import type { FastPathMemory } from "./memory.ts";
 
-const WORD = 2;
-const DOUBLE = 3;
+/** These shifts turn a byte address into an index of `words` or `floats`. */
+const WORD_SHIFT = 2;
+const FLOAT_SHIFT = 3;
 
 export class Metering {
   readonly #message = new MessageRanges();
@@ -39,7 +40,7 @@ export class Metering {
     this.#meter = meter;
     this.#account = account;
     this.#gateway = from.kind === Kind.GatewayInbound ? from.gateway : "";
-    floats[layout.SAMPLES_PER_BYTE >> DOUBLE] = meter?.samplesPerByte(account) ?? 0;
+    floats[layout.SAMPLES_PER_BYTE >> FLOAT_SHIFT] = meter?.samplesPerByte(account) ?? 0;
   }
 
   /** @hot Call it after each run. */
@@ -53,11 +54,11 @@ export class Metering {
     const { words, bytes, layout } = this.memory;
     const message = this.#message;
     message.buf = bytes;
-    message.subjectFrom = words[(line + layout.LINE_SUBJECT) >> WORD]!;
-    message.subjectTo = message.subjectFrom + words[(line + layout.LINE_SUBJECT_BYTES) >> WORD]!;
+    message.subjectFrom = words[(line + layout.LINE_SUBJECT) >> WORD_SHIFT]!;
+    message.subjectTo = message.subjectFrom + words[(line + layout.LINE_SUBJECT_BYTES) >> WORD_SHIFT]!;
     message.replyFrom = reply;
     message.replyTo = reply + Math.max(0, replyBytes - 1);
-    message.size = words[(line + layout.LINE_SIZE) >> WORD]!;
+    message.size = words[(line + layout.LINE_SIZE) >> WORD_SHIFT]!;
   }
 
   /** @hot Counts a message from a region as received. Any other message is counted for each region that it

@@ -13,10 +13,12 @@ import { allTargets, type FastPathPlan, type FastPathTarget } from "./plan.ts";
 const MARK_BYTES = 2;
 /** The length of `0 `, the header size of a message without headers. */
 const ZERO_BYTES = 2;
-const WORD = 2;
-const DOUBLE = 3;
-const BYTE = 8;
-const HALF = 16;
+/** These shifts turn a byte address into an index of `words` or `floats`. */
+const WORD_SHIFT = 2;
+const FLOAT_SHIFT = 3;
+/** The bit positions of the fields that share a word. */
+const SECOND_BYTE_BIT = 8;
+const UPPER_HALF_BIT = 16;
 
 /** Returns the size of a plan in bytes. */
 export function planBytes(
@@ -40,7 +42,7 @@ export function writePlan(
   const { targets, groups } = plan;
   const rooms = targets.length === 1 && groups.length === 0 ? null : roomsOf(plan);
   const put = (at: number, word: number): void => {
-    words[at >> WORD] = word;
+    words[at >> WORD_SHIFT] = word;
   };
   let at = address + layout.PLAN_BYTES;
   let textAt = at + allTargets(plan).length * layout.TARGET_SIZE + groups.length * layout.GROUP_BYTES;
@@ -49,8 +51,11 @@ export function writePlan(
     const { lines, headsBytes } = rooms?.get(session) ?? { lines: 1, headsBytes: headOf(target) };
     put(at + layout.TARGET_OUTPUT, outputs.addressOf(session));
     put(at + layout.TARGET_PREFIX, textAt);
-    put(at + layout.TARGET_PREFIX_BYTES, prefix.length | (namesBytes(target) << HALF));
-    put(at + layout.TARGET_FIRST, first | (Number(sizesHeaders) << BYTE) | (lines << HALF));
+    put(at + layout.TARGET_PREFIX_BYTES, prefix.length | (namesBytes(target) << UPPER_HALF_BIT));
+    put(
+      at + layout.TARGET_FIRST,
+      first | (Number(sizesHeaders) << SECOND_BYTE_BIT) | (lines << UPPER_HALF_BIT),
+    );
     put(at + layout.TARGET_PREFIXES_BYTES, headsBytes);
     put(at + layout.TARGET_SIZE_MAX, Math.min(sizeMax, 0x7fff_ffff));
     bytes.set(prefix, textAt);
@@ -65,7 +70,7 @@ export function writePlan(
     at += layout.GROUP_BYTES;
     for (const target of group) write(target);
   }
-  put(address + layout.PLAN_TARGETS, targets.length | (groups.length << HALF));
+  put(address + layout.PLAN_TARGETS, targets.length | (groups.length << UPPER_HALF_BIT));
   put(address + layout.PLAN_FLAGS, flagsOf(layout, plan) | (isNamed ? layout.HAS_GROUPS : 0));
 }
 
@@ -132,11 +137,15 @@ export function onlySubscriptionOf({ targets, groups, omitted }: FastPathPlan): 
 /** Adds the counts of the plan at `address` to its accounts and subscriptions, and resets them. */
 export function flushPlan(memory: FastPathMemory, address: number, plan: FastPathPlan | Subscription): void {
   const { floats, layout } = memory;
-  const hits = floats[(address + layout.PLAN_MESSAGES) >> DOUBLE]!;
+  const hits = floats[(address + layout.PLAN_MESSAGES) >> FLOAT_SHIFT]!;
   if (hits === 0) return;
-  const payload = floats[(address + layout.PLAN_PAYLOAD_BYTES) >> DOUBLE]!;
-  const lines = floats[(address + layout.PLAN_LINE_BYTES) >> DOUBLE]!;
-  floats.fill(0, (address + layout.PLAN_MESSAGES) >> DOUBLE, (address + layout.PLAN_BYTES) >> DOUBLE);
+  const payload = floats[(address + layout.PLAN_PAYLOAD_BYTES) >> FLOAT_SHIFT]!;
+  const lines = floats[(address + layout.PLAN_LINE_BYTES) >> FLOAT_SHIFT]!;
+  floats.fill(
+    0,
+    (address + layout.PLAN_MESSAGES) >> FLOAT_SHIFT,
+    (address + layout.PLAN_BYTES) >> FLOAT_SHIFT,
+  );
   if (plan instanceof Subscription) {
     plan.delivered += hits;
     return;
@@ -166,7 +175,7 @@ function flushGroups(
   for (const group of groups) {
     at += GROUP_BYTES;
     for (const { subscription, sent } of group) {
-      const chosen = (at + TARGET_MESSAGES) >> DOUBLE;
+      const chosen = (at + TARGET_MESSAGES) >> FLOAT_SHIFT;
       const hits = floats[chosen]!;
       if (subscription !== null) subscription.delivered += hits;
       if (sent !== null) addVolume(sent, hits, Math.round(hits * meanBytes));

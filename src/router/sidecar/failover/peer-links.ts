@@ -14,7 +14,7 @@ export type PeerSession = GatewayInbound | GatewayOutbound;
 const PENDING_BYTES_MAX = 4_096;
 
 /** Added to the timestamp, so that two heartbeats sent at the same instant stay in order. */
-const TIME_STEP: Millis = 0.001;
+const TIME_STEP_MILLIS: Millis = 0.001;
 
 interface PeerLink {
   /** The last heartbeat that arrived, and its state as JSON. */
@@ -64,7 +64,7 @@ export class PeerLinks {
   /** Sends a heartbeat on each connection where one is due, or where the state has changed. */
   send(state: HeartbeatState, now: Millis): void {
     const text = JSON.stringify(state);
-    this.#time = Math.max(now, this.#time + TIME_STEP);
+    this.#time = Math.max(now, this.#time + TIME_STEP_MILLIS);
     for (const [{ egress, closing }, link] of this.#links) {
       if (text === link.sent && now - link.sentAt < HEARTBEAT_MILLIS) continue;
       if (closing !== null || egress.pendingBytes > PENDING_BYTES_MAX) continue;

@@ -15,7 +15,7 @@ import { gatewayOf } from "../../../lib/region-name.ts";
 import { PRESENCE_PREFIX } from "../../../protocol/subject/reserved.ts";
 import type { HubIdentity } from "../../leaf/fence.ts";
 
-const TOKENS = 8;
+const TOKEN_COUNT = 8;
 const EMPTY = "-";
 /** Longer subjects are ignored, so that a reply always fits into a control line. */
 const SUBJECT_CHARACTERS_MAX = 2_048;
@@ -53,7 +53,8 @@ export function readPresence(subject: string): Presence | null {
   if (!subject.startsWith(PRESENCE_PREFIX) || subject.length > SUBJECT_CHARACTERS_MAX) return null;
   const texts = subject.slice(PRESENCE_PREFIX.length).split(".").map(textIn);
   const [name = "", cluster = "", hub = "", term = "", regions = "", nonce = "", repliesTo = ""] = texts;
-  if (texts.length !== TOKENS || hub === "" || !/^\d{0,15}$/.test(term) || !NONCE.test(nonce)) return null;
+  if (texts.length !== TOKEN_COUNT || hub === "" || !/^\d{0,15}$/.test(term) || !NONCE.test(nonce))
+    return null;
   // Only sidecars have such a cluster name. A forged subscription must not make us fence other leaf nodes.
   if (gatewayOf(cluster) === cluster) return null;
   const number = term === "" ? null : Number(term);
