@@ -4,6 +4,7 @@
 import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { parseNatsConf } from "../../src/config/nats-conf/parser.ts";
+import { fileBeside } from "../../src/config/nats-conf/scalars.ts";
 import type { ConfEntry, ConfMap, ConfValue } from "../../src/config/nats-conf/tree.ts";
 import { ConfigurationError, formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
 
@@ -234,4 +235,14 @@ describe("recursive and expanding input is refused", () => {
       { numRuns: 3_000 },
     );
   });
+});
+
+test.each([
+  ["nats.conf", "a.conf", "a.conf"],
+  ["nats.conf", "/a.conf", "a.conf"],
+  ["conf/nats.conf", "../../a.conf", "../a.conf"],
+  ["/etc/nats.conf", "../../a.conf", "/a.conf"],
+  ["/etc/nats.conf", ".//a.conf/", "/etc/a.conf"],
+])("in %s, the include %s names the file %s", (file, name, path) => {
+  expect(fileBeside(file, name)).toBe(path);
 });

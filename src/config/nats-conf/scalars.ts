@@ -2,6 +2,7 @@
 // names of included files. It follows nats-server's sometimes surprising rules for unquoted strings and
 // numbers. Source: nats-server 2.15 conf/lex.go and conf/parse.go.
 
+import { posix } from "node:path";
 import { type ConfCursor, END, isBlank, isDigit, isNewLine } from "./cursor.ts";
 import type { ConfScalar } from "./tree.ts";
 
@@ -327,17 +328,8 @@ export function readBetweenQuotes(cursor: ConfCursor): string {
   return name;
 }
 
-/** Resolves a name against the folder of `file`. As in nats-server, even a name that starts with / is treated
- *  as relative. */
+/** Resolves a name against the folder of `file`. As in nats-server, a name that starts with / is relative
+ *  too, and a trailing / is dropped. */
 export function fileBeside(file: string, name: string): string {
-  const folder = file.split("/").slice(0, -1).join("/");
-  const isAbsolute = file.startsWith("/");
-  const steps: string[] = [];
-  for (const step of `${folder}/${name}`.split("/")) {
-    if (step === "" || step === ".") continue;
-    const isUp = step === ".." && steps.length > 0 && steps.at(-1) !== "..";
-    if (isUp) steps.pop();
-    else if (step !== ".." || !isAbsolute) steps.push(step);
-  }
-  return (isAbsolute ? "/" : "") + steps.join("/");
+  return posix.join(posix.dirname(file), name).replace(/(?<=.)\/$/, "");
 }
