@@ -34,7 +34,9 @@ export function untestedBunWarning(running: string): string | null {
   return `Isthmus is tested with Bun ${BUN_VERSION}, but this is Bun ${running}; for production, ${USE_TESTED_BUN}`;
 }
 
-/** Whether version x.y.z, with or without a suffix, is at least `least`; false if it is unreadable. */
+/** Whether version x.y.z is at least `least`. As in nats-server, a suffix is ignored, and an unreadable
+ *  version is too old. Bun.semver does not fit versions that peers send: it puts "2.11.0-RC.1" before
+ *  "2.11.0", takes "x" for a later version, and throws for "". */
 export function isAtLeast(version: string, least: string): boolean {
   const parts = (text: string): number[] => (/^v?(\d+)\.(\d+)\.(\d+)/.exec(text) ?? []).slice(1).map(Number);
   const own = parts(version);

@@ -1,6 +1,7 @@
 // Runs real nats-servers for the demo, as child processes that never outlive it.
 
 import { causeOf, withResolvedPath } from "../../lib/system-error.ts";
+import { isAtLeast } from "../../lib/version.ts";
 import type { DemoSettings, Server, ServerKind } from "./server.ts";
 import { until } from "./wait.ts";
 
@@ -40,7 +41,7 @@ export class NatsServers implements ServerKind {
     }
     const version = /^nats-server: v(\d+\.\d+\.\d+)/.exec(output)?.[1];
     if (version === undefined) return `${path} --version does not print a nats-server version`;
-    if (Bun.semver.order(version, `${VERSION_MIN}.0`) < 0) return `${path} is too old (version ${version})`;
+    if (!isAtLeast(version, `${VERSION_MIN}.0`)) return `${path} is too old (version ${version})`;
     return new NatsServers(path.startsWith("/") ? path : `${process.cwd()}/${path}`, version);
   }
 
