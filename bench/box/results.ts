@@ -2,12 +2,13 @@
 
 import { cpus } from "node:os";
 import { figureText } from "../../src/cli/load/chart.ts";
+import { grouped } from "../../src/monitoring/api/format.ts";
 import type { Network } from "../../test/lab/network.ts";
 import { type Ratio, ratioOf, spreadText } from "../lib/ratios.ts";
 import type { AnsweredQuestion, Report, SuiteOptions } from "../lib/report.ts";
 import { pairedRatio, spread } from "../lib/stats.ts";
 import { TITLES } from "../lib/systems.ts";
-import { grouped, tableFor } from "../lib/table.ts";
+import { tableFor } from "../lib/table.ts";
 import { unsettledOf } from "../lib/warm-up.ts";
 import { ROUND_TRIP_MILLIS } from "./deployment.ts";
 import { CLIENT_COUNT, EDGE_COUNT, PAYLOAD_BYTES } from "./loads.ts";

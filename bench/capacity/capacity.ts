@@ -2,9 +2,10 @@
 // lose a region and to fail over.
 
 import { figureText } from "../../src/cli/load/chart.ts";
+import { grouped } from "../../src/monitoring/api/format.ts";
 import { progress } from "../lib/progress.ts";
 import { checkOnly, type Report, type SuiteOptions } from "../lib/report.ts";
-import { grouped, type Side, tableFor } from "../lib/table.ts";
+import { type Side, tableFor } from "../lib/table.ts";
 import { sizes } from "./sizes.ts";
 import { type Cost, type Costs, STEPS, withGateways, withSidecars } from "./steps.ts";
 

@@ -1,5 +1,7 @@
 // The deployments of the suite. Each is large in one respect.
 
+import { grouped } from "../../src/monitoring/api/format.ts";
+
 export interface Size {
   readonly name: string;
   readonly accounts: number;
@@ -20,7 +22,7 @@ const SMALL = { accounts: 1, regions: 2, near: 1, areLeafNodes: false, far: 1, s
 export function sizes(divisor: number): Size[] {
   const size = (full: number, unit: string, parts: (count: number) => Partial<Size>): Size => {
     const count = full / divisor;
-    return { name: `${count.toLocaleString("en-US")} ${unit}`, ...SMALL, ...parts(count) };
+    return { name: `${grouped(count)} ${unit}`, ...SMALL, ...parts(count) };
   };
   return [
     size(1_000_000, "subscriptions", (count) => ({ near: 100, far: 100, subjects: count / 100 })),

@@ -1,6 +1,7 @@
 // The loads of the suite `forward`. Each costs seconds, so combinations that show nothing new are left out.
 
-import { grouped, sizeText } from "../lib/table.ts";
+import { grouped } from "../../src/monitoring/api/format.ts";
+import { sizeText } from "../lib/table.ts";
 import type { LoadSpec } from "./frames.ts";
 
 export interface Case {

@@ -1,6 +1,7 @@
 // Measures one hop: what it costs a server to forward a message between a gateway and clients or leaf nodes.
 
 import { figureText } from "../../src/cli/load/chart.ts";
+import { grouped } from "../../src/monitoring/api/format.ts";
 import { latencyOf } from "../lib/histogram.ts";
 import { ifInterrupted } from "../lib/interruption.ts";
 import { progress } from "../lib/progress.ts";
@@ -8,7 +9,7 @@ import { spreadText } from "../lib/ratios.ts";
 import { type Both, type Report, type Series, type SuiteOptions, selected } from "../lib/report.ts";
 import { pairedRatio, type Spread, spread } from "../lib/stats.ts";
 import { both, oneCorePair, TITLES, whyNoNats } from "../lib/systems.ts";
-import { grouped, type Side, tableFor } from "../lib/table.ts";
+import { type Side, tableFor } from "../lib/table.ts";
 import { unsettledOf, warmUpMillisOf } from "../lib/warm-up.ts";
 import { type Case, forwardCases } from "./cases.ts";
 import type { LoadSpec } from "./frames.ts";

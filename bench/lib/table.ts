@@ -36,11 +36,6 @@ function markdownTable(
   return [head, rule, ...rows].map((cells) => `| ${cells.join(" | ")} |`).join("\n");
 }
 
-/** A number with thousands separators: 12,345,678. */
-export function grouped(count: number): string {
-  return Math.round(count).toLocaleString("en-US");
-}
-
 /** A payload size as in the names of cases: 16 B, 1 KiB. */
 export function sizeText(bytes: number): string {
   return bytes % 1024 === 0 ? `${bytes / 1024} KiB` : `${bytes} B`;

@@ -2,6 +2,7 @@
 
 import { randomBytes } from "node:crypto";
 import { figureText } from "../../src/cli/load/chart.ts";
+import { grouped } from "../../src/monitoring/api/format.ts";
 import { during } from "../../test/lab/faults/faults.ts";
 import {
   blackHole,
@@ -15,7 +16,6 @@ import type { WanWorld } from "../../test/lab/topology/wan-world.ts";
 import { ageMillis, deliveryOf, totalOf } from "../../test/lab/traffic/delivery.ts";
 import type { Flow } from "../../test/lab/traffic/flow.ts";
 import type { Site } from "../../test/lab/wan/wan.ts";
-import { grouped } from "../lib/table.ts";
 import { Load } from "./load.ts";
 
 /** One cell of the table. */

@@ -1,10 +1,10 @@
 // Puts the figures that answer a question into words, for the terminal, the page and the chart of ratios.
 
 import { figureText } from "../../src/cli/load/chart.ts";
+import { grouped } from "../../src/monitoring/api/format.ts";
 import type { Ratio } from "../lib/ratios.ts";
 import type { AnsweredQuestion, WholeReport } from "../lib/report.ts";
 import { TITLES } from "../lib/systems.ts";
-import { grouped } from "../lib/table.ts";
 
 /** A smaller factor is rounded to 1.0. */
 const FACTOR_MIN = 1.05;

@@ -2,6 +2,7 @@
 // Unlike the message rate, these shares do not depend on having a core for each process.
 
 import { join } from "node:path";
+import { grouped } from "../../src/monitoring/api/format.ts";
 import { monitor } from "../../test/lab/monitoring/endpoints.ts";
 import { sum } from "../../test/lab/traffic/delivery.ts";
 import { progress } from "../lib/progress.ts";
@@ -9,7 +10,7 @@ import { spreadText } from "../lib/ratios.ts";
 import { positive, type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { type Spread, spread } from "../lib/stats.ts";
 import { isthmus, withJitLog } from "../lib/systems.ts";
-import { grouped, tableFor } from "../lib/table.ts";
+import { tableFor } from "../lib/table.ts";
 import { jitShareOf, unsettledOf, type WarmUp, warmUp, warmUpMillisOf } from "../lib/warm-up.ts";
 import { Worker } from "../lib/worker.ts";
 import type { Round, RoundPlan } from "../throughput/load.ts";

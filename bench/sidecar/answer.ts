@@ -1,9 +1,9 @@
 // The figures of the sidecar suite that the default run shows.
 
+import { grouped } from "../../src/monitoring/api/format.ts";
 import type { Ratio } from "../lib/ratios.ts";
 import type { AnsweredQuestion } from "../lib/report.ts";
 import { pairedRatio, spread } from "../lib/stats.ts";
-import { grouped } from "../lib/table.ts";
 import type { Measure, MixResult } from "./figures.ts";
 import { MIXES, VARIANTS } from "./mixes.ts";
 

@@ -1,9 +1,10 @@
 // The tables and plots of the sidecar suite.
 
 import { figureText } from "../../src/cli/load/chart.ts";
+import { grouped } from "../../src/monitoring/api/format.ts";
 import { spreadText } from "../lib/ratios.ts";
 import type { Series } from "../lib/report.ts";
-import { grouped, type Side, tableFor } from "../lib/table.ts";
+import { type Side, tableFor } from "../lib/table.ts";
 import { COMPARED, type Figures, type MixResult } from "./figures.ts";
 import type { Method } from "./rounds.ts";
 

@@ -2,12 +2,13 @@
 // gateways, leaf nodes and a minimal relay. The second one says how much one tunnel can carry.
 
 import { figureText } from "../../src/cli/load/chart.ts";
+import { grouped } from "../../src/monitoring/api/format.ts";
 import type { Content } from "../lib/payloads.ts";
 import { spreadText } from "../lib/ratios.ts";
 import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { type Spread, spread } from "../lib/stats.ts";
 import { isthmus } from "../lib/systems.ts";
-import { grouped, sizeText, tableFor } from "../lib/table.ts";
+import { sizeText, tableFor } from "../lib/table.ts";
 import { requirePacketNetwork } from "../tunnel/regions.ts";
 import { ACCOUNTS, type Contender } from "./paths.ts";
 import { type Result, Rounds, type Sample } from "./rounds.ts";

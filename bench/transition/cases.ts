@@ -1,7 +1,7 @@
 // The cases of the transition suite: accounts × subscriptions, receiving and sending interest, with and
 // without live traffic.
 
-import { grouped } from "../lib/table.ts";
+import { grouped } from "../../src/monitoring/api/format.ts";
 import type { ChurnSpec } from "./churn.ts";
 import type { MovingSpec } from "./moving.ts";
 import type { ReceivingSpec } from "./receiving.ts";

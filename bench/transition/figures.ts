@@ -1,11 +1,11 @@
 // Calculates ratios, plots and lost messages from the samples of a case.
 
+import { grouped } from "../../src/monitoring/api/format.ts";
 import type { Latency } from "../lib/live.ts";
 import { type Ratio, ratioOf } from "../lib/ratios.ts";
 import type { Both, Series } from "../lib/report.ts";
 import { pairedRatio, spread } from "../lib/stats.ts";
 import { both, TITLES } from "../lib/systems.ts";
-import { grouped } from "../lib/table.ts";
 import type { WarmUp } from "../lib/warm-up.ts";
 import type { Case } from "./cases.ts";
 import type { ChurnSample } from "./churn.ts";

@@ -1,11 +1,11 @@
 // What a case of the tunnel suite gets, and the rows of the table that it returns.
 
 import { figureText } from "../../src/cli/load/chart.ts";
+import { grouped } from "../../src/monitoring/api/format.ts";
 import type { Delivery } from "../../test/lab/traffic/delivery.ts";
 import type { Fared } from "../../test/lab/traffic/watched.ts";
 import { type Both, type Report, type Series, type SuiteOptions, selected } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
-import { grouped } from "../lib/table.ts";
 
 export interface Case {
   readonly name: string;

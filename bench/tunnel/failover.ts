@@ -1,6 +1,7 @@
 // A remote server or its tunnel stops, dies or falls silent, or a whole region does. What do the clients of
 // other servers notice? Without tunnels, each fault of a tunnel happens to the nats-server.
 
+import { grouped } from "../../src/monitoring/api/format.ts";
 import { delay, during, freeze } from "../../test/lab/faults/faults.ts";
 import { silence } from "../../test/lab/faults/packet-faults.ts";
 import type { Member } from "../../test/lab/member.ts";
@@ -13,7 +14,6 @@ import { until } from "../../test/lab/wait.ts";
 import type { Site } from "../../test/lab/wan/wan.ts";
 import type { Both, SuiteOptions } from "../lib/report.ts";
 import { both, isthmus } from "../lib/systems.ts";
-import { grouped } from "../lib/table.ts";
 import { wantedSubject } from "../transition/remote-region.ts";
 import {
   type Case,

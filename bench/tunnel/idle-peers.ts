@@ -2,13 +2,13 @@
 // region connect again?
 
 import { join } from "node:path";
+import { grouped } from "../../src/monitoring/api/format.ts";
 import { totalOf } from "../../test/lab/traffic/delivery.ts";
 import { Watched } from "../../test/lab/traffic/watched.ts";
 import { memoryOf } from "../../test/lab/usage.ts";
 import { killAtExit } from "../lib/interruption.ts";
 import type { Both, SuiteOptions } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
-import { grouped } from "../lib/table.ts";
 import { type Case, closedRow, faultsOf, lostRow, type Outcome, secondsRow } from "./case.ts";
 import { requirePacketNetwork, startRegions } from "./regions.ts";
 

@@ -2,13 +2,13 @@
 // its sockets. Are more messages lost or reordered than with gateways?
 
 import type { JetStreamClient } from "@nats-io/jetstream";
+import { grouped } from "../../src/monitoring/api/format.ts";
 import { during, freeze } from "../../test/lab/faults/faults.ts";
 import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { deliveryOf } from "../../test/lab/traffic/delivery.ts";
 import { remoteHost, Watched } from "../../test/lab/traffic/watched.ts";
 import type { Both, SuiteOptions } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
-import { grouped } from "../lib/table.ts";
 import {
   type Case,
   closedRow,

@@ -2,12 +2,12 @@
 // is the baseline. The systems take turns, since a busy processor makes larger packets.
 
 import { figureText } from "../../src/cli/load/chart.ts";
+import { grouped } from "../../src/monitoring/api/format.ts";
 import { sum } from "../../test/lab/traffic/delivery.ts";
 import { until } from "../../test/lab/wait.ts";
 import { payloadOf } from "../lib/payloads.ts";
 import type { Both, SuiteOptions } from "../lib/report.ts";
 import { isthmus } from "../lib/systems.ts";
-import { grouped } from "../lib/table.ts";
 import { type Case, faultsOf, lostRow, type Outcome, type Row } from "./case.ts";
 import { MESSAGE_BYTES } from "./fillers.ts";
 import { drained, Numbered, paced } from "./numbered.ts";

@@ -6,7 +6,7 @@
 
 import { realpathSync } from "node:fs";
 import { isTestedNats } from "../lib/version.ts";
-import { bytes } from "../monitoring/api/format.ts";
+import { bytes, grouped } from "../monitoring/api/format.ts";
 import type { Command, Invocation } from "./command.ts";
 import type { Comparison, OrderCounts } from "./demo/comparison.ts";
 import type { GatewayBox } from "./demo/gateway-box.ts";
@@ -141,7 +141,7 @@ async function showInterest(box: GatewayBox, say: Say): Promise<void> {
 }
 
 async function showModeTransition(box: GatewayBox, threshold: number, say: Say): Promise<void> {
-  const subjects = `${threshold.toLocaleString("en-US")} subjects`;
+  const subjects = `${grouped(threshold)} subjects`;
   say(`
 3. In another account, west publishes to subjects that have no subscribers. In
    optimistic mode, it sends them anyway. After the box has rejected

@@ -6,6 +6,7 @@ import {
   bytes,
   bytesPerSecond,
   duration,
+  grouped,
   IN_CURRENCY,
   many,
   millisOf,
@@ -178,7 +179,7 @@ function lossTotalsText(totals: SuperClusterTotals): string {
   const unknown = unknownLossesText(totals);
   const parts = [
     lost > 0 || unknown === "" ? `${messagesText(lost)} lost` : "",
-    unconfirmed > 0 || unknown === "" ? `${unconfirmed.toLocaleString("en-US")} unconfirmed` : "",
+    unconfirmed > 0 || unknown === "" ? `${grouped(unconfirmed)} unconfirmed` : "",
     unknown,
   ];
   return `all time: ${parts.filter(Boolean).join(", ")}`;

@@ -1,5 +1,6 @@
 // Draws charts as SVG, for the reports of the load test and of the benchmarks.
 
+import { grouped } from "../../monitoring/api/format.ts";
 import { escaped } from "./html.ts";
 
 interface Line {
@@ -96,7 +97,7 @@ export function figureText(value: number | null): string {
   if (value === null) return "–";
   if (value === 0) return "0";
   const size = Math.abs(value);
-  if (size >= 100) return Math.round(value).toLocaleString("en-US");
+  if (size >= 100) return grouped(value);
   return value.toFixed(size >= 10 ? 1 : size >= 0.1 ? 2 : 3);
 }
 

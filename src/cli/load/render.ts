@@ -1,5 +1,6 @@
 // Puts the report of a load test into words, as text or as an HTML page. The page adds a summary and charts.
 
+import { grouped } from "../../monitoring/api/format.ts";
 import { table } from "../output.ts";
 import { type Chart, figureText, lineChart } from "./chart.ts";
 import { element, htmlPage, htmlTable } from "./html.ts";
@@ -42,7 +43,9 @@ export function reportHtml(report: LoadReport): string {
 export function problemsOf(steps: readonly LoadStep[], sweep: SweepResult | null): string[] {
   const faults = steps.flatMap(({ messages, responses }) =>
     Object.entries({ messages, responses }).flatMap(([name, counts]) =>
-      FAULTS.filter((fault) => counts[fault] > 0).map((fault) => `${count(counts[fault])} ${name} ${fault}`),
+      FAULTS.filter((fault) => counts[fault] > 0).map(
+        (fault) => `${grouped(counts[fault])} ${name} ${fault}`,
+      ),
     ),
   );
   if (sweep !== null) {
@@ -55,7 +58,7 @@ export function problemsOf(steps: readonly LoadStep[], sweep: SweepResult | null
 }
 
 export function paceText(rate: number | null): string {
-  return rate === null ? "maximum throughput" : `${count(rate)} messages/s`;
+  return rate === null ? "maximum throughput" : `${grouped(rate)} messages/s`;
 }
 
 export function stepLine(step: LoadStep): string {
@@ -73,7 +76,7 @@ function headOf(report: LoadReport): string {
     `Generator: ${machine.cpuModel}, ${machine.coreCount} ${machine.coreCount === 1 ? "core" : "cores"}`,
     `From: ${server(from)}`,
     `To: ${server(to)}`,
-    `Load: ${scheduleOf(report)}, ${count(load.sizeBytes)} B on ${count(load.subjectCount)} subjects${each}, ` +
+    `Load: ${scheduleOf(report)}, ${grouped(load.sizeBytes)} B on ${grouped(load.subjectCount)} subjects${each}, ` +
       `${load.requestPercent}% requests`,
     ...(load.budgetMillis === null
       ? []
@@ -143,7 +146,7 @@ export function isSpoiled({ limitedBy }: LoadStep): boolean {
 }
 
 function limitOf({ limitedBy, generatorCpu, generatorPauseMillis }: LoadStep): string[] {
-  const cpu = `${count(100 * generatorCpu)}% of a core`;
+  const cpu = `${grouped(100 * generatorCpu)}% of a core`;
   switch (limitedBy) {
     case null:
       return [];
@@ -157,7 +160,7 @@ function limitOf({ limitedBy, generatorCpu, generatorPauseMillis }: LoadStep): s
     case "machine":
       return [
         "This machine is the limit, because it was too busy to run the load generator on time.",
-        `The generator got ${cpu}, and paused for up to ${count(generatorPauseMillis)} ms. Run it on an idle machine.`,
+        `The generator got ${cpu}, and paused for up to ${grouped(generatorPauseMillis)} ms. Run it on an idle machine.`,
       ];
   }
 }
@@ -188,13 +191,13 @@ function sweepTableOf(steps: readonly LoadStep[]): Section {
     return attempt === 1 ? "" : ` (attempt ${attempt})`;
   };
   const rows = steps.map((step, at) => [
-    count(step.rate!),
-    count(step.messagesPerSecond),
+    grouped(step.rate!),
+    grouped(step.messagesPerSecond),
     figureText(step.messages.delayMillis?.p50 ?? null),
     figureText(step.messages.delayMillis?.p99 ?? null),
-    count(step.messages.lost + step.responses.lost),
+    grouped(step.messages.lost + step.responses.lost),
     ...step.servers.map(({ cpu }) => percent(cpu)),
-    count(step.processCount),
+    grouped(step.processCount),
     outcomeOf(step) + attemptOf(step, at),
   ]);
   const servers = steps[0]!.servers.map(({ name }) => `CPU of ${name}`);
@@ -208,13 +211,13 @@ function stepSections(step: LoadStep): Section[] {
   const { messages, responses } = step;
   const counts = Object.entries({ messages, responses })
     .filter(([, { sent }]) => sent > 0)
-    .map(([name, c]) => [name, ...[c.sent, c.received, c.lost, c.duplicated, c.reordered].map(count)]);
+    .map(([name, c]) => [name, ...[c.sent, c.received, c.lost, c.duplicated, c.reordered].map(grouped)]);
   const delays = Object.entries({ "one way": messages, "round trip": responses }).flatMap(([name, c]) =>
     c.delayMillis === null ? [] : [[name, ...Object.values(c.delayMillis).map(figureText)]],
   );
   const events = [
     ...gapLinesOf(step),
-    `The longest pause of the load generator itself lasted ${count(step.generatorPauseMillis)} ms.`,
+    `The longest pause of the load generator itself lasted ${grouped(step.generatorPauseMillis)} ms.`,
     ...step.reconnects.map(
       ({ end, server, atSeconds }) => `After ${atSeconds.toFixed(1)} s, --${end} reconnected to ${server}.`,
     ),
@@ -235,7 +238,7 @@ function throughputOf({ rate, messagesPerSecond, megabytesPerSecond, messages }:
   const p99 =
     messages.delayMillis === null ? "" : `, with a p99 latency of ${figureText(messages.delayMillis.p99)} ms`;
   return (
-    `At ${paceText(rate)}, the receiver got ${count(messagesPerSecond)} messages/s, ` +
+    `At ${paceText(rate)}, the receiver got ${grouped(messagesPerSecond)} messages/s, ` +
     `${megabytesPerSecond.toFixed(2)} MB/s${p99}.`
   );
 }
@@ -263,8 +266,8 @@ function gapLinesOf({ messageGap, responseGap, responses }: LoadStep): string[] 
   const line = (name: string, { millis, atSeconds, isUnfinished }: Gap): string =>
     `The longest gap between ${name} began after ${atSeconds.toFixed(1)} s, and lasted ` +
     (isUnfinished
-      ? `at least ${count(millis)} ms; traffic had not resumed when the test ended.`
-      : `${count(millis)} ms.`);
+      ? `at least ${grouped(millis)} ms; traffic had not resumed when the test ended.`
+      : `${grouped(millis)} ms.`);
   // The count of an interrupted step leaves out the requests in flight, which may be all of them.
   const hasRequests = responses.sent > 0 || responseGap.isUnfinished;
   return [line("messages", messageGap), ...(hasRequests ? [line("responses", responseGap)] : [])];
@@ -315,10 +318,6 @@ function timeCharts({ timeline, seconds }: LoadStep, load: Workload): Chart[] {
   ];
 }
 
-function count(value: number): string {
-  return Math.round(value).toLocaleString("en-US");
-}
-
 function percent(share: number | null): string {
-  return share === null ? "–" : `${count(100 * share)}%`;
+  return share === null ? "–" : `${grouped(100 * share)}%`;
 }

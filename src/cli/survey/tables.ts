@@ -1,7 +1,15 @@
 // Formats the survey's texts and tables for both the terminal and the HTML page. It uses the same terms as
 // `isthmus status`.
 
-import { bytes, bytesPerSecond, count, duration, many, savedText } from "../../monitoring/api/format.ts";
+import {
+  bytes,
+  bytesPerSecond,
+  count,
+  duration,
+  grouped,
+  many,
+  savedText,
+} from "../../monitoring/api/format.ts";
 import { sumOf } from "./amount.ts";
 import type { Survey, SurveyCause, SurveyLink, SurveyTraffic } from "./shape.ts";
 
@@ -14,7 +22,7 @@ export function linkName({ from, to }: { readonly from: string; readonly to: str
 }
 
 export function money(cost: number): string {
-  return cost >= 100 ? Math.round(cost).toLocaleString("en-US") : cost.toFixed(2);
+  return cost >= 100 ? grouped(cost) : cost.toFixed(2);
 }
 
 /** Formats the saving, such as "81 %". If more than a tenth of the traffic was not sampled, it is a lower

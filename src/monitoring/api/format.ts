@@ -16,9 +16,9 @@ export function count(value: number | null): string {
   return scaled(value, THOUSANDS);
 }
 
-/** Formats all digits: "3,316". */
-export function exact(value: number): string {
-  return value.toLocaleString("en-US");
+/** Rounds to a whole number, and formats all of its digits: "3,316". */
+export function grouped(value: number): string {
+  return Math.round(value).toLocaleString("en-US");
 }
 
 /** Formats a number of things: "1 client", "12.3 k clients". */

@@ -1,7 +1,7 @@
 // The texts about lost and unconfirmed messages that the command line and the dashboard share.
 // docs/reference/problems.md defines the terms.
 
-import { count, duration, many, timeOf } from "./format.ts";
+import { count, duration, grouped, many, timeOf } from "./format.ts";
 import type { RegionLoss } from "./shapes/statusz.ts";
 import type { SuperClusterTotals } from "./shapes/superclusterz.ts";
 
@@ -81,13 +81,13 @@ function amountText(losses: readonly RegionLoss[], whose: string, when: string):
   if (lost + unconfirmed === 0) return `an unknown number of messages${whose} possibly lost${when || during}`;
   const unknown = rest.unknown_loss_incidents === 0 ? "" : `, and an unknown number possibly lost${during}`;
   if (lost === 0) return `${messagesText(unconfirmed)}${whose} unconfirmed${when}${unknown}`;
-  const also = unconfirmed === 0 ? "" : ` and ${unconfirmed.toLocaleString("en-US")} unconfirmed`;
+  const also = unconfirmed === 0 ? "" : ` and ${grouped(unconfirmed)} unconfirmed`;
   return `${messagesText(lost)}${whose} lost${also}${when}${unknown}`;
 }
 
 /** Such as "2,977 messages". */
 export function messagesText(messages: number): string {
-  return `${messages.toLocaleString("en-US")} ${messages === 1 ? "message" : "messages"}`;
+  return `${grouped(messages)} ${messages === 1 ? "message" : "messages"}`;
 }
 
 /** Such as "a connection closed; the link was down". An unknown cause from a newer peer is shown by its

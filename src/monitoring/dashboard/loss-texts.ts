@@ -1,7 +1,7 @@
 // The texts of the tile for lost messages. The tile states the amount once, and its incidents add when, where
 // and why.
 
-import { duration, exact, many, timeOf } from "../api/format.ts";
+import { duration, grouped, many, timeOf } from "../api/format.ts";
 import { causesText, lossCountsOf, lossPlace } from "../api/losses.ts";
 import type { RegionLoss, RegionStatus } from "../api/shapes/statusz.ts";
 
@@ -16,10 +16,10 @@ interface LossFigure {
 /** `losses` is not empty. An unknown loss is never shown as 0. */
 export function lossFigure(losses: readonly RegionLoss[]): LossFigure {
   const { lost_messages: lost, unconfirmed_messages: unconfirmed, ...rest } = lossCountsOf(losses);
-  const more = unconfirmed === 0 ? "" : `${exact(unconfirmed)} unconfirmed`;
+  const more = unconfirmed === 0 ? "" : `${grouped(unconfirmed)} unconfirmed`;
   if (lost === 0) return { state: "degraded", text: "Unknown", more: more || "some may have been lost" };
-  if (rest.unknown_loss_incidents === 0) return { state: "down", text: exact(lost), more };
-  return { state: "down", text: `≥\u00a0${exact(lost)}`, more: more || "not all could be counted" };
+  if (rest.unknown_loss_incidents === 0) return { state: "down", text: grouped(lost), more };
+  return { state: "down", text: `≥\u00a0${grouped(lost)}`, more: more || "not all could be counted" };
 }
 
 /** The tile while no loss is recorded. It speaks only for the regions that report their losses. */
@@ -41,7 +41,7 @@ export function incidentsOf(losses: readonly RegionLoss[], now: string): Inciden
   const share = (loss: RegionLoss, count: "lost" | "unconfirmed"): string | false => {
     const key = `${count}_messages` as const;
     const isShared = losses.some((other) => other !== loss && other[key] > 0);
-    return isShared && loss[key] > 0 && `${exact(loss[key])} ${count}`;
+    return isShared && loss[key] > 0 && `${grouped(loss[key])} ${count}`;
   };
   return losses.map((loss) => {
     const { no_link_ms: gap, accounts } = loss;

@@ -2,7 +2,7 @@
 // the edge servers on the other.
 
 import type { ComponentChildren, JSX } from "preact";
-import { bytesPerSecond, count, duration, exact, many, perSecond } from "../api/format.ts";
+import { bytesPerSecond, count, duration, grouped, many, perSecond } from "../api/format.ts";
 import { isEdge, LINK_KINDS, type LinkSummary } from "../api/links.ts";
 import type { Historyz } from "../api/shapes/history.ts";
 import type { Edges } from "../api/shapes/statusz.ts";
@@ -128,9 +128,9 @@ function Share({
   all: number;
   fault: string;
 }): JSX.Element {
-  const more = `${up < all ? exact(all - up) : "none"} ${fault}`;
+  const more = `${up < all ? grouped(all - up) : "none"} ${fault}`;
   return (
-    <Figure name={name} text={`${exact(up)} of ${exact(all)}`} more={more} state={shareState(up, all)} />
+    <Figure name={name} text={`${grouped(up)} of ${grouped(all)}`} more={more} state={shareState(up, all)} />
   );
 }
 
@@ -207,7 +207,7 @@ function EdgesCard({ edges, snapshot }: { edges: Edges; snapshot: LiveSnapshot }
         </span>
         <span class="card-name">
           <span class="name">
-            {exact(all)} edge {all === 1 ? "server" : "servers"}
+            {grouped(all)} edge {all === 1 ? "server" : "servers"}
           </span>
         </span>
         <MemberList label="Missing edge servers" members={absent} restHref={hrefOf("leafs")} />

@@ -1,7 +1,7 @@
 // Chooses the servers that the map's cards name. Their states come from /statusz. A card stays the same size
 // with thousands of servers, because it names only the first few, and broken ones come first.
 
-import { duration, exact, timeOf } from "../api/format.ts";
+import { duration, grouped, timeOf } from "../api/format.ts";
 import { isEdge, type LinkHealth, type LinkSummary } from "../api/links.ts";
 import type { Edges, KnownServer } from "../api/shapes/statusz.ts";
 
@@ -81,10 +81,13 @@ export function edgeMembersOf(edges: Edges, links: readonly LinkSummary[], now: 
   const [moreAbsent, more] = [edges.absent - absent.length, edges.connected - connected.length];
   const rest =
     connected.length === 0
-      ? `${exact(more)} connected to other servers of this cluster`
-      : `and ${exact(more)} more connected`;
+      ? `${grouped(more)} connected to other servers of this cluster`
+      : `and ${grouped(more)} more connected`;
   return {
-    absent: { named: absent, rest: moreAbsent > 0 ? `and ${exact(moreAbsent)} more missing or refused` : "" },
+    absent: {
+      named: absent,
+      rest: moreAbsent > 0 ? `and ${grouped(moreAbsent)} more missing or refused` : "",
+    },
     connected: { named: connected, rest: more > 0 ? rest : "" },
   };
 }

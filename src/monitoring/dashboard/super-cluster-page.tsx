@@ -2,7 +2,7 @@
 
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { bytes, count, duration, IN_CURRENCY, many, savedText } from "../api/format.ts";
+import { bytes, count, duration, grouped, IN_CURRENCY, many, savedText } from "../api/format.ts";
 import { lossCountText, unknownLossesText } from "../api/losses.ts";
 import type {
   SuperClusterLink,
@@ -216,9 +216,7 @@ function TotalFigures(props: { totals: SuperClusterTotals; uncounted: number }):
       />
       <Figure
         name="Messages lost, all time"
-        text={lossCountText(totals, "lost_messages", (lost) =>
-          lost < 1e9 ? lost.toLocaleString("en-US") : count(lost),
-        )}
+        text={lossCountText(totals, "lost_messages", (lost) => (lost < 1e9 ? grouped(lost) : count(lost)))}
         more={lost_messages === undefined ? "not counted" : otherLossesText(totals)}
       />
     </>

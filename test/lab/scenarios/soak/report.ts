@@ -1,6 +1,6 @@
 // A run as text: a line for each round, and tables in Markdown for the terminal and the documents.
 
-import { grouped } from "../../../../bench/lib/table.ts";
+import { grouped } from "../../../../src/monitoring/api/format.ts";
 import { sum, totalOf } from "../../traffic/delivery.ts";
 import { timeText } from "../pair/outcome.ts";
 import type { Holding } from "./holdings.ts";
