@@ -14,6 +14,7 @@ import { NatsServers, VERSION_MIN } from "./demo/nats-servers.ts";
 import { FreePorts, portOf } from "./demo/ports.ts";
 import type { ServerKind } from "./demo/server.ts";
 import type { Out } from "./output.ts";
+import { ownCommand } from "./own-command.ts";
 
 const ORDERS = 100;
 /** The third batch of clicks passes the box's threshold, and the fourth shows the effect. */
@@ -210,8 +211,7 @@ function seconds(millis: number): string {
 function programName(): string {
   const inPath = Bun.which("isthmus");
   if (inPath !== null && realpathSync(inPath) === process.execPath) return "isthmus";
-  const words = Bun.isStandaloneExecutable ? [process.execPath] : [process.execPath, Bun.main];
-  return words
+  return ownCommand()
     .map((word) => (/^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
     .join(" ");
 }

@@ -1,6 +1,7 @@
 // The load generator, which divides a load among child processes. Logins reach them over IPC.
 
 import { availableParallelism, cpus } from "node:os";
+import { ownCommand } from "../own-command.ts";
 import type { GeneratorAnswer, GeneratorOrder, LoadEnds } from "./generator-process.ts";
 import type { Measurement } from "./load-test.ts";
 import type { Workload } from "./report.ts";
@@ -93,11 +94,6 @@ class Child {
     this.#process.kill("SIGKILL");
     return this.#process.exited;
   }
-}
-
-function ownCommand(): string[] {
-  if (Bun.isStandaloneExecutable) return [process.execPath];
-  return [process.execPath, Bun.fileURLToPath(new URL("../../main.ts", import.meta.url))];
 }
 
 /** The time for which this machine's cores have been idle, in total. */
