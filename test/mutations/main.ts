@@ -54,7 +54,8 @@ async function searchHostile(copy: string, mutation: Mutation): Promise<string> 
 
 /** The tests must pass without the mutation, or their failure would prove nothing. */
 async function runTests(copy: string, mutation: Mutation, file: string, names: string): Promise<string> {
-  const flags = ["--only-failures", "--bail", "--path-ignore-patterns=", "-t", names];
+  // With --bail, a failure ends the process before the tests have stopped their servers.
+  const flags = ["--only-failures", "--bail", "--no-orphans", "--path-ignore-patterns=", "-t", names];
   const run = () => Bun.spawnSync([process.execPath, "test", ...flags, file], { cwd: copy });
   const { success, stderr } = run();
   if (!success || /^ *0 pass$/m.test(`${stderr}`)) return `its tests don't pass without it:\n${stderr}`;
