@@ -65,7 +65,7 @@ test.concurrent("a password that changes during a load causes another reload", a
   control.watchSecrets({ secretFiles: [] as readonly string[] } as Loaded);
 }, 60_000);
 
-test.concurrent("edits of the configuration are not applied with a changed password, nor in its way", async () => {
+test.concurrent("a changed password is applied without pending edits of the configuration, and in spite of them", async () => {
   const dir = newFolder();
   const [file, included, secret] = [join(dir, "a.conf"), join(dir, "b.conf"), join(dir, "password")];
   const text = `include b.conf\nauthorization { user: a, password_file: "${secret}" }\n`;

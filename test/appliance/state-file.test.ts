@@ -68,7 +68,7 @@ test("edge servers that keep inventing names cause no extra writes", async () =>
   expect(await Bun.file(fileIn(folder)).text()).not.toContain("invented");
 });
 
-test("a server that forwarded and has not stopped has crashed", async () => {
+test("a server that was forwarding and recorded no stop counts as crashed", async () => {
   const folder = newFolder();
   const { server, incidents, file } = started(folder);
   server.outbound("B");
@@ -119,7 +119,7 @@ test.each<[string, (path: string) => unknown]>([
   expect(started(folder).warnings()).toEqual([]);
 });
 
-test("a file that cannot be written is said once, and so is the recovery", async () => {
+test("a file that cannot be written is logged once, and so is the recovery", async () => {
   const folder = join(newFolder(), "absent");
   const { server, file, warnings } = started(folder);
   for (let minute = 0; minute < 4; minute++) {

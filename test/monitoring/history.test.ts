@@ -50,7 +50,7 @@ describe("the traffic", () => {
     expect([at.at(-1)! - at[0]!, Object.keys(series)]).toEqual([3_595, ["total"]]);
   });
 
-  test("of ever new leaf nodes is bounded, has the busiest, and displaces no region", () => {
+  test("of constantly changing leaf nodes is bounded, includes the busiest, and displaces no region", () => {
     const instance = new MonitoredInstance();
     const east = instance.accepted("EAST");
     instance.sample();
@@ -131,7 +131,7 @@ describe("the events", () => {
     expect(timeline.read({ now: () => 0 })).toMatchObject([{ text: "account down: A and 2 more" }]);
   });
 
-  test("of another region are bounded, marked as its word, and displace none of ours", () => {
+  test("of another region are bounded, are attributed to that region, and displace none of ours", () => {
     const timeline = new Timeline();
     const events = new StatusEvents(timeline);
     const problem = (more: Partial<RegionProblem>) => ({ accounts: [], account_count: 0, ...more });

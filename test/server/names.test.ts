@@ -105,7 +105,7 @@ describe("names of accounts that only a remote has", () => {
     expect(server.core.store.rows(server.account("OTHER"))).toBe(1);
   });
 
-  test("never stand for another account that later got the same number", () => {
+  test("are never confused with another account that later got the same id", () => {
     const desk = new Desk([]);
     const { accounts, frame } = desk;
     const name = bytes("GONE");

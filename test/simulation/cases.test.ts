@@ -23,7 +23,7 @@ function userOf(made: PlannedWorld, place: string, echo: boolean): ModelClient {
   return found as ModelClient;
 }
 
-test("a group that was served here is not served elsewhere, though its only member here left by that", () => {
+test("a queue group that was served here is not served elsewhere, even if that ended its last member here", () => {
   const made = world({ users: 12 });
   const quiet = userOf(made, "a", false);
   quiet.subscribe("x", "alone");
@@ -48,7 +48,7 @@ test("a message of a publisher without echo that is the only local group member 
   expect(report.owed.groups).toBe(1);
 });
 
-test("a client that breaks the protocol and does not read is let go all the same", () => {
+test("a client that violates the protocol is disconnected even if it does not read", () => {
   const made = world({ faults: true });
   const rude = userOf(made, "a", true);
   rude.subscribe("x", null);

@@ -41,7 +41,7 @@ function outcomeOf({ probes, clock }: Deployment) {
 
 describe("three servers of a cluster and a region", () => {
   test.each(Object.entries(FAULTS))(
-    "a server %s: no message arrives twice, and messages go on",
+    "a server %s: no message arrives twice, and delivery continues",
     (_, happens) => {
       const world = settled(1);
       for (const [one, other] of [

@@ -32,7 +32,7 @@ test("a simulation with leaf nodes and without mutations has no findings", () =>
   expect(meddled(() => {})).toBe("");
 });
 
-test("the tap of a leaf link sees what nobody asked for, what comes twice, what goes back, and who it is", () => {
+test("the tap of a leaf link finds unwanted, duplicated and returned messages, and wrong accounts", () => {
   const said = (publisher: string, at: string, times: number): string =>
     meddled((world) => {
       const letter = world.ledger.published(world.actor(publisher).party, "nobody", "plain", 5, "");

@@ -94,7 +94,7 @@ const RINGS = [
 ];
 
 for (const { of, regions, links } of RINGS) {
-  test(`a ring of ${of} is opened as a loop, and carries no storm`, () => {
+  test(`a ring of ${of} is detected as a loop and broken, and causes no message storm`, () => {
     for (const seed of seeds([1])) {
       const seen = live(seed, regions, links, LIVE_MILLIS);
       expect(seen.loops).toBeGreaterThan(0);

@@ -24,7 +24,7 @@ function reasonOf(world: Failing): string {
 }
 
 test.each(["", " workers"])(
-  "interest without end%s stays within the budget, and rules out a move",
+  "endless interest%s stays within the budget, and prevents a failover",
   (group) => {
     const world = new Failing({
       tunnels: "none",
@@ -70,7 +70,7 @@ test("a connection is reported as unable to fail over until the interest that di
 });
 
 describe.each(["paired", "none"] as const)("with tunnels: %s", (tunnels) => {
-  test("a server that flaps is left after ten moves", () => {
+  test("a server that flaps is abandoned after ten failovers", () => {
     const world = new Failing({ tunnels }).connect();
     for (let i = 0; i < 11; i++) {
       expect(world.dialer.isClosed).toBe(false);
@@ -118,7 +118,7 @@ describe("a remote tunnel", () => {
     world.far[world.current.host]!.driver.turn();
   }
 
-  test("that sends notices in any order causes no loss that is not counted, and no copy", () => {
+  test("that sends notices in any order causes no uncounted loss and no duplicate", () => {
     const notice = fc.constantFrom<Notice>(
       "leaving",
       "stopped",
@@ -139,7 +139,7 @@ describe("a remote tunnel", () => {
     fc.assert(fc.property(fc.array(notice, { maxLength: 6 }), holds), { numRuns: 20 });
   });
 
-  test("that sends notices without end causes few dials", () => {
+  test("that sends endless notices causes few dials", () => {
     const world = new Failing().connect();
     using dial = spyOn(world.network, "dial");
     notify(world, Array<Notice[]>(2_000).fill(["leaving", "stopped"]).flat());

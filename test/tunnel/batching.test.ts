@@ -156,13 +156,13 @@ describe("a quiet link", () => {
 });
 
 describe("the round trip", () => {
-  test("gives no window while it is unknown", () => {
+  test("does not delay writes while it is unknown", () => {
     const world = new Batching(300, 2_000);
     expect(Math.max(...world.delays(100))).toBeLessThan(TURN_MILLIS);
     expect(world.dialed.keepalive.pongs).toBe(0);
   });
 
-  test("does not lengthen the window when it swells", () => {
+  test("does not lengthen the batch window when it grows", () => {
     const world = new Batching(10);
     world.wan.delayMillis = 100;
     world.pass(30_000);
@@ -170,7 +170,7 @@ describe("the round trip", () => {
     expect(Math.max(...world.delays(100))).toBeLessThan(TURN_MILLIS);
   });
 
-  test("is the kernel's, if every PING has waited behind a backlog", () => {
+  test("is taken from the kernel if every PING has waited behind a backlog", () => {
     const world = new Batching(80);
     const tcp = {
       isStuck: false,
@@ -195,7 +195,7 @@ class Router extends SimulatedServer {
   }
 }
 
-test("the gateway of a router gathers too, also towards a nats-server", () => {
+test("a router's gateway also batches its writes, even to a nats-server", () => {
   const world = new Tunneled();
   world.path("north", "west", 40).window = 2 ** 24;
   new Router(world, "north").start();

@@ -175,7 +175,7 @@ describe("backpressure", () => {
     expect(acceptor.messages).toContain("APP price");
   });
 
-  test("status warns at half of that, and names the account and its flow", () => {
+  test("status warns when the backlog is half of max_backlog, and names the account and its flow", () => {
     const { world, dialer } = congestedLink({}, { max_backlog: "16MB" });
     const delivery = message("APP $JS.M.a $JS.ACK.ORDERS.mirror-a.1.1.1.1.0@orders");
     const warnings = () => problemsOf(world.east.core).filter(({ kind }) => kind === "backlog high");
@@ -215,7 +215,7 @@ describe("backpressure", () => {
   test.each([
     ["stays away", null, 2_000],
     ["comes back with its name", "east-1", 400],
-  ])("the backlog of a nats-server that stops and %s ends soon", (_, serverName, millis) => {
+  ])("the backlog of a nats-server that stops and %s is soon discarded", (_, serverName, millis) => {
     const world = new Tunneled({ gateway: { link: { compression: "off" } } });
     const { dialer, acceptor } = world.connect({ serverId: "ONE", serverName: "east-1" });
     world.wan.rate = 1_000;

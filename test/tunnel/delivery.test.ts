@@ -45,7 +45,7 @@ function calm(layout: Partial<Layout> = {}): Judged {
 
 const EVENT = message("APP 0", 100);
 
-test("a calm link is in time, with its delay, round trip and last arrival", () => {
+test("a healthy link is reported as in time, with its delay, round trip and last arrival", () => {
   const world = calm({ delayMillis: 40 });
   expect(world.watch(600_000)).toEqual([]);
   const { state, hop, delay_ms, rtt_ms, last_arrival_ms } = world.delivery;
@@ -68,21 +68,24 @@ test.each([
   expect(world.watch(30_000, EVENT)).toEqual([]);
 });
 
-test.each([EVENT, ""])("a cut is a problem until it ends, also after the link is given up", (lines) => {
-  const world = calm();
-  world.cause("black hole", 90_000);
-  world.watch(11_000, lines);
-  for (let second = 11; second < 89; second++) {
-    expect(world.delivery).toMatchObject({ state: "stopped", hop: "WAN" });
-    expect(world.delivery.last_arrival_ms).toBeGreaterThanOrEqual(second * 1_000);
-    expect(world.shown).toEqual([expect.stringMatching(/^WAN: (no progress|region down)$/)]);
-    world.pass(1_000);
-  }
-  world.pass(20_000);
-  expect([world.delivery.state, world.shown]).toEqual(["in time", []]);
-});
+test.each([EVENT, ""])(
+  "an outage is reported as a problem until it ends, even after the link is given up",
+  (lines) => {
+    const world = calm();
+    world.cause("black hole", 90_000);
+    world.watch(11_000, lines);
+    for (let second = 11; second < 89; second++) {
+      expect(world.delivery).toMatchObject({ state: "stopped", hop: "WAN" });
+      expect(world.delivery.last_arrival_ms).toBeGreaterThanOrEqual(second * 1_000);
+      expect(world.shown).toEqual([expect.stringMatching(/^WAN: (no progress|region down)$/)]);
+      world.pass(1_000);
+    }
+    world.pass(20_000);
+    expect([world.delivery.state, world.shown]).toEqual(["in time", []]);
+  },
+);
 
-test.each([EVENT, ""])("a round trip of seconds is late", (lines) => {
+test.each([EVENT, ""])("a link with a round trip of seconds is reported as late", (lines) => {
   const world = calm();
   for (const path of world.wan) Object.assign(path, { delayMillis: 1_300 });
   world.watch(WANTED_MILLIS, lines);
@@ -102,7 +105,7 @@ test.each([
   expect([world.delivery.state, world.shown]).toEqual(["stopped", [problem]]);
 });
 
-test("a failover after a crash is listed for a minute, with its whole pause", () => {
+test("a failover after a crash is listed for a minute, with the full length of its pause", () => {
   const world = calm();
   const left = world.session.serverName;
   world.cause("kill tunnel", 200_000);
@@ -145,7 +148,7 @@ test("a tunnel is also to blame if its server has given it up during the freeze"
   expect(world.watch(10_000)).toEqual(["local tunnel: tunnel was frozen"]);
 });
 
-test("a tunnel that hardly ever runs is late, although no single pause lasts 5 s", () => {
+test("a tunnel that hardly ever runs is reported as late, although no single pause lasts 5 s", () => {
   const world = calm();
   const states = [0, 1, 2].map(() => {
     world.near.process.freeze(2_850);
@@ -155,7 +158,7 @@ test("a tunnel that hardly ever runs is late, although no single pause lasts 5 s
   expect([states, world.shown]).toEqual([["in time", "late", "late"], ["local tunnel: tunnel was frozen"]]);
 });
 
-test("one heartbeat to the own server tells for all its connections", () => {
+test("one heartbeat to the local server checks all of its connections", () => {
   const world = calm();
   const asks = world.connection.siblings.map(({ relay }) => spyOn(relay!.toDialer, "sendHeartbeat"));
   world.pass(50_000);
@@ -205,7 +208,7 @@ test("refusals that follow a silence are blamed on no hop", () => {
   expect([world.delivery.state, world.delivery.hop]).toEqual(["stopped", undefined]);
 });
 
-test("one dead server of three is not a cluster that is down", () => {
+test("a cluster is not reported as down if one of its three servers has failed", () => {
   const world = calm();
   world.cause("kill", 60_000, { server: 1, host: 1 });
   world.pass(3_000);

@@ -18,7 +18,7 @@ function expectAllArrived(world: Failing): void {
 }
 
 describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
-  test("a region that is away loses the queue groups that another one has, and gets them back", () => {
+  test("an unreachable region's queue groups are withdrawn if another region has them, and restored later", () => {
     const world = new Failing({ tunnels });
     const shared = ["APP events", "APP jobs workers"];
     world.west.toggle(...shared, "APP jobs own", "APP later workers", "OTHER jobs workers");
@@ -40,7 +40,7 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
   test.each([
     ["its link is congested", (world: Failing) => world.publish(1_000, 8_000)],
     ["its server is paused", (world: Failing) => world.cause("freeze", 4_000)],
-  ])("a region loses the queue groups that another one has while %s", (_, delay) => {
+  ])("a region's queue groups are withdrawn if another region has them while %s", (_, delay) => {
     const world = new Failing({ tunnels, rate: 200 });
     world.west.toggle("APP jobs workers", "APP jobs own");
     world.north.toggle("APP jobs workers");
@@ -63,7 +63,7 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
     expect([world.dialer.isClosed, world.history("moved").length]).toEqual([false, 1]);
   });
 
-  test("after a move only the difference passes, also of an account that the new server has not loaded", () => {
+  test("after a failover only the difference passes, even for an account that the new server has not loaded", () => {
     const world = new Failing({ tunnels, servers: 2 });
     world.west.toggle("APP stays", "APP stays q", "APP goes", "APP goes q", "IDLE a");
     const { dialer } = world.connect();
@@ -115,7 +115,7 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
     },
   );
 
-  test("a congested link is not silence", () => {
+  test("a congested link is not mistaken for a silent one", () => {
     const world = new Failing({ tunnels, rate: 40 }).connect();
     world.publish(5_000);
     world.pass(12_000);
@@ -123,7 +123,7 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
     expect(world.history("paused")).toEqual([]);
   });
 
-  test("a long round trip is not silence", () => {
+  test("a long round trip is not mistaken for silence", () => {
     const world = new Failing({ tunnels, delayMillis: 400 }).connect();
     world.pass(3_000);
     world.publish(8_000, 10);
@@ -132,7 +132,7 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
     expect(world.history("paused")).toEqual([]);
   });
 
-  test("a server that reads nothing for seconds, but greets, keeps its connection", () => {
+  test("a server that reads nothing for seconds, but still sends INFO to new dials, keeps its connection", () => {
     const world = new Failing({ tunnels }).connect();
     world.cause("busy", 8_000);
     world.publish(9_000);
@@ -185,7 +185,7 @@ test("a connection is closed at once when the hosts of a region have crashed wit
   expect(world.dialer.isClosed).toBe(true);
 });
 
-test("queue messages go to a congested region rather than to one that is away", () => {
+test("queue messages go to a congested region rather than to an unreachable one", () => {
   const world = new Failing({ rate: 200 });
   for (const region of [world.west, world.north]) region.toggle("APP jobs workers");
   world.connect();
@@ -463,7 +463,7 @@ test("a refusing backend does not multiply the dials to a load balancer while th
   expect(dial.mock.calls.filter(([{ to }]) => to === "lb.west").length).toBeLessThanOrEqual(4 * 4);
 });
 
-test("a connection moves if its tunnel answers, but has ended the link meanwhile", () => {
+test("a connection fails over if its tunnel answers, but has ended the link meanwhile", () => {
   const world = new Failing().connect();
   world.cause("partition", 2_000);
   world.pass(100);

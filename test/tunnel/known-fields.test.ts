@@ -20,7 +20,7 @@ test.each([
   ["a repeated name", '{"gateway":"a","GATEWAY":"west"}', '{"gateway":"west"}'],
   ["a null after a value", '{"gateway":"west","gateway_cmd":2,"gateway_cmd":null}', '{"gateway":"west"}'],
   ["a newer proto", '{"gateway":"west","proto":4}', '{"gateway":"west","proto":3}'],
-])("an INFO with %s is written anew", (_, sent, got) => {
+])("an INFO with %s is rewritten", (_, sent, got) => {
   expect(passed(sent)).toEqual({ infos: [got], isClosed: false });
 });
 

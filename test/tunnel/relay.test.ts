@@ -116,7 +116,7 @@ describe.each(["sending", "receiving"])("rules at the %s tunnel", (side) => {
     expect(acceptor.messages).toEqual(["APP public", "SYS secret.a"]);
   });
 
-  test("denied interest is withheld, and a job that a wider queue group attracts is counted", () => {
+  test("denied interest is withheld, and a queue message that a wider queue group attracts is counted", () => {
     const { world, tunnel, dialer, acceptor } = filtered({ deny: ["secret.>"] });
     acceptor.send(
       "RS+ APP secret.a\r\nRS+ APP secret.* workers 1\r\nRS+ APP *.a workers 1\r\nRS- APP secret.a\r\n",
@@ -167,7 +167,7 @@ describe.each(["sending", "receiving"])("rules at the %s tunnel", (side) => {
     expect(acceptor.messages).toEqual(["APP old.a"]);
   });
 
-  test("interest that had no room costs the connection only if the rules of its account change", () => {
+  test("interest that exceeded the budget closes the connection only if its account's rules change", () => {
     const budget = { memory: "16MB" };
     const { world, tunnel, dialer, acceptor } = filtered({ budget, accounts: { APP: { deny: ["old.>"] } } });
     acceptor.send(

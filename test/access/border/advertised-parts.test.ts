@@ -76,7 +76,7 @@ test("a region knows exactly the allowed parts of the present subscriptions", ()
   fc.assert(property, { numRuns: 20 });
 });
 
-test("so does a region in optimistic mode", () => {
+test("a region in optimistic mode also knows exactly the allowed parts", () => {
   const server = serverOf(1_000);
   const region = server.inbound("B", { gateway_iom: false });
   region.received();
@@ -85,7 +85,7 @@ test("so does a region in optimistic mode", () => {
   expect(region.received()).toEqual(["RS- $G public.patients.bob", "RS+ $G public.patients.bob"]);
 });
 
-test("a pattern whose parts would be too long gets its messages, as the entries that it overlaps", () => {
+test("a pattern whose parts would be too long is advertised as the entries that it overlaps", () => {
   const entries = Array.from({ length: 2_000 }, (_, at) => `device.${at}.>`);
   const server = serverOf(0, [...entries, "other.>"]);
   const [client, region, known] = [server.client(), server.inbound("B"), new Set<string>()];
@@ -157,7 +157,7 @@ test("the end of a wide pattern does not compare each narrower one with the whol
   expect([region.received(), narrowed.mock.calls.length]).toEqual([["RS- $G public.e0.>"], 1]);
 });
 
-test("the entries that cover a part decide as the whole lists do whether a pattern has that part", () => {
+test("the entries that cover a part give the same answer about that part as the whole lists", () => {
   const pattern = fc
     .tuple(fc.array(fc.constantFrom("a", "b", "*"), { maxLength: 2 }), fc.constantFrom("a", "b", "*", ">"))
     .map((tokens) => tokens.flat().join("."));
@@ -178,7 +178,7 @@ test("the entries that cover a part decide as the whole lists do whether a patte
   fc.assert(property, { numRuns: 2_000 });
 });
 
-test("a pattern that whole entries replace keeps no narrower part of another pattern", () => {
+test("a pattern that is advertised as whole entries does not keep another pattern's part alive", () => {
   const entries = Array.from({ length: 2_000 }, (_, at) => `device.${at}.>`);
   const server = serverOf(0, entries);
   const [client, region, known] = [server.client(), server.inbound("B"), new Set<string>()];

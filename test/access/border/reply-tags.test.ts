@@ -104,7 +104,7 @@ describe("the response to a region's request", () => {
 });
 
 describe("the response to our request", () => {
-  test("enters from that region only, on that reply only, also for a queue group", () => {
+  test("is accepted only from that region and on that reply subject, also for a queue group", () => {
     const { server, hub, toB, fromB, fromC } = border();
     const client = server.client();
     client.send("SUB _INBOX.app.* workers 1");
@@ -120,7 +120,7 @@ describe("the response to our request", () => {
     expect(messages(client)).toHaveLength(REPEATS + 1);
   });
 
-  test("enters at another server of the cluster, which has learned the key", () => {
+  test("is accepted at another server of the cluster that has learned the key", () => {
     const [first, second] = [border(), border(PUBLIC, 2)];
     first.hub.send("LMSG public.svc _INBOX.app.1 0\r\n");
     const response = `RMSG $G ${replyAt(first.toB)} 0\r\n`;
@@ -188,7 +188,7 @@ test("without an allow list, or if it names the inboxes, replies stay as they ar
   }
 });
 
-test("a region cannot claim a consumer whose subjects its rules keep from it", () => {
+test("a region cannot claim a consumer whose subjects the rules deny to it", () => {
   const { server, hub, toB } = border();
   hub.send("LS+ $JS.ACK.S.C.*.*.*.*.*");
   toB.send("RS+ $G $JS.ACK.S.C.*.*.*.*.*");
@@ -225,7 +225,7 @@ test.each(["_INBOX.b.1", "public.report"])("a region's trace to %s does not ente
   expect([messages(hub), messages(toB)]).toEqual([[], []]);
 });
 
-test("a region reaches no third one by our routing prefix", () => {
+test("a region cannot reach a third region through our routing prefix", () => {
   const { server, hub, toB, toC, fromB } = border({ in: PUBLIC.in });
   hub.send("LMSG public.svc _INBOX.app.1 0\r\n");
   const tagged = replyAt(toB).replace(/^_GR_\.\w+\.\w+\./, "");

@@ -86,7 +86,7 @@ describe.each([
     expect([cost(), hub.session.rows.count, hub.session.closing]).toEqual([0, 0, null]);
   });
 
-  test("so does a route", () => {
+  test("a route also gets half of the limit", () => {
     const { server, rows, cost } = serverOf({ route: {} });
     const route = server.route("other");
     route.send(...ofRegion("+", lines));
@@ -95,7 +95,7 @@ describe.each([
     expect([rows(), cost(), route.session.closing]).toEqual([0, 0, null]);
   });
 
-  test("a client gets an error for each surplus one, and other accounts have their own limit", () => {
+  test("a client gets an error for each subscription over the limit, and other accounts are not affected", () => {
     const { server, region, rows, cost, refusals } = serverOf();
     const client = server.client();
     client.send(...lines.map((line, i) => `SUB ${line} ${i}`));
@@ -109,7 +109,7 @@ describe.each([
   });
 });
 
-test("accounts that import a stream have a part of their own in the exporter's limit", () => {
+test("accounts that import a stream have a separate share of the exporter's limit", () => {
   const streams = [{ account: "ACC", subject: "public.>", to: "public.>" }];
   const { server } = serverOf({ traffic: [traffic("$G", { streams })] });
   const { core } = server;
@@ -122,7 +122,7 @@ test("accounts that import a stream have a part of their own in the exporter's l
   expect([core.traffic.shadows.count, core.interest.matchBudget.of(exporter)]).toEqual([0, 512]);
 });
 
-test("one importer cannot use up the part of the others, and pays once for equal subscriptions", () => {
+test("one importer cannot use up the other importers' share, and pays once for equal subscriptions", () => {
   const streams = [{ account: "ACC", subject: "public.>", to: "public.>" }];
   const { server } = serverOf({ traffic: [traffic("$G", { streams }), traffic("ACC2", { streams })] });
   const cost = () => server.core.interest.matchBudget.of(server.account("ACC"));
@@ -207,7 +207,7 @@ function costOf(lines: Iterable<string>): number {
   return cost;
 }
 
-test("a shape costs its longest pattern and its fullest one's queue groups, after any changes", () => {
+test("a shape is charged for its longest pattern and its most queue groups, after any changes", () => {
   const token = fc.constantFrom("a", "*", "c".repeat(70));
   const tokens = fc.array(token, { minLength: 1, maxLength: 2 });
   const queue = fc.constantFrom("", " q", " r", ` ${"s".repeat(130)}`);
@@ -231,7 +231,7 @@ test("a shape costs its longest pattern and its fullest one's queue groups, afte
   );
 });
 
-test("a lost region gives back what it has used", () => {
+test("a disconnected region releases its share of the limit", () => {
   const { server, region, cost } = serverOf();
   const peer = region("B");
   peer.send(...ofRegion("+", [...SHAPES.slice(0, 200), ...GROUPS]));

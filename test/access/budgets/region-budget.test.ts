@@ -114,7 +114,7 @@ describe("a large message", () => {
     expect(reasons(server)).toEqual([]);
   });
 
-  test("is dropped when it has waited too long, and its connection goes on", () => {
+  test("is dropped when it has waited too long, and its connection stays open", () => {
     const server = serverOf({ memoryBytes });
     fill(server, 0);
     const second = server.inbound("us");
@@ -312,7 +312,7 @@ describe("interest", () => {
     expect(peers[1]!.session.interestCount).toBe(two! + 1);
   });
 
-  test("that was refused stays a problem, until a reload with a larger budget renews the connection", () => {
+  test("that was refused is reported until a reload with a larger budget renews the connection", () => {
     const server = serverOf({ interestBytes });
     const [us, eu] = [wanting(server, "us"), wanting(server, "eu")];
     us.send(...subjects(1_000));
@@ -328,7 +328,7 @@ describe("interest", () => {
     expect(again.session.interestCount).toBe(1_000);
   });
 
-  test("in long subjects has a small part of its own", () => {
+  test("in long subjects cannot use up the budget of short ones", () => {
     const server = serverOf();
     const us = wanting(server, "us");
     us.send(...times(3_000, (at) => `RS+ ACC ${at}${".a".repeat(1_000)}`));
@@ -337,14 +337,14 @@ describe("interest", () => {
     expect(server.core.store.node(server.account("ACC"), Buffer.from("usual"), 0, 5)).not.toBe(0);
   });
 
-  test("of a million subscriptions fits the defaults four times", () => {
+  test("in a million subjects fits four times into the default budget", () => {
     const us = wanting(serverOf(), "us");
     us.send("RS+ ACC client-99.state.9999 a-queue-group-with-a-rather-long-name 1");
     const { used, max } = us.session.memory.budget.usualInterest;
     expect(4 * 1_000_000 * used).toBeLessThan(max);
   });
 
-  test("gives back exactly what it was charged, whatever was refused meanwhile", () => {
+  test("releases exactly what it was charged, whatever was refused meanwhile", () => {
     const token = fc.constantFrom("a", "b", "*", "_INBOX", "a.a.a.a.a.a.a.a", "x".repeat(130));
     const subject = fc.tuple(fc.array(token, { minLength: 1, maxLength: 3 }), fc.constantFrom("", ".>"));
     const line = fc.tuple(fc.boolean(), subject, fc.constantFrom("", " q"));
@@ -377,7 +377,7 @@ describe("interest", () => {
     fc.assert(run, { numRuns: 150 });
   });
 
-  test("for replies is charged while the cluster has it; a request without room loses only its prefix", () => {
+  test("in replies is charged while the cluster has it, and a request over the budget loses only its prefix", () => {
     const server = new TestServer({ leaf: { remotes: [{ account: "ACC" }] } });
     const hub = server.hub("hub");
     hub.send("LS+ service");
@@ -418,7 +418,7 @@ describe("an account that this server does not have", () => {
     expect(reasons(server)).toEqual([]);
   });
 
-  test("is kept as far as the budget has room, which the accounts of this server do not need", () => {
+  test("is stored only in the part of the budget that this server's accounts do not need", () => {
     const server = serverOf({ memoryBytes: 4 * MIB });
     const us = wanting(server, "us");
     us.send(...times(1_000, (at) => `RS+ X${at} a`), start("us", "ACC2"), "RS+ ACC2 a");
@@ -442,7 +442,7 @@ describe("an account that this server does not have", () => {
     expect(us.received()).toEqual(["RMSG LATE a 1", "x"]);
   });
 
-  test("gets A- as far as the budget of all connections has room to remember it", () => {
+  test("gets A- only while the shared budget has room to remember it", () => {
     const server = serverOf({ memoryBytes: 4 * MIB });
     const peers = times(2, () => server.inbound("us"));
     const answers = peers.map((peer) => {
@@ -456,7 +456,7 @@ describe("an account that this server does not have", () => {
   });
 });
 
-test("a report keeps every key that a region has reached, and tells a region with rules only of itself", () => {
+test("a report lists every limit that a region has reached, and a region with rules sees only its own", () => {
   const server = serverOf({}, allowing("public.>"));
   const { core, now } = server;
   for (const region of ["us", "eu", "*"]) {

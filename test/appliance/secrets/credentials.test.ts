@@ -58,7 +58,7 @@ test("each .creds file is an account, and hidden and other files are ignored", a
   expect(coreOptions(configured(), "ID").accounts.names).toEqual(["$G", "$SYS", "A", "B"]);
 });
 
-test("a file that changes its tenant is not used, unless the caller knows it for a correction", async () => {
+test("a file that changes its tenant is not used, unless the caller marks it as a correction", async () => {
   await write("A.creds", a);
   const before = read();
   await write("A.creds", b);

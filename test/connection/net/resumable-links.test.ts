@@ -96,13 +96,16 @@ test("the copies of waiting messages are freed without a garbage collection", ()
 test.each([
   ["a tenant", "a", FrameType.Compressed],
   ["the system account", "s", FrameType.Plain],
-])("a small message to a leaf node of %s is sent as its rules for contexts say", (_what, user, frame) => {
-  const hub = hubWith(1);
-  const leaf = hub.resumable("LS+ a\r\n", { user, pass: user });
-  leaf.take();
-  hub.client(`PUB a 50\r\n${"x".repeat(50)}\r\n`, { user, pass: user });
-  expect(leaf.take().charCodeAt(0)).toBe(frame);
-});
+])(
+  "a small message to a leaf node of %s is sent in the frame that its context rules require",
+  (_what, user, frame) => {
+    const hub = hubWith(1);
+    const leaf = hub.resumable("LS+ a\r\n", { user, pass: user });
+    leaf.take();
+    hub.client(`PUB a 50\r\n${"x".repeat(50)}\r\n`, { user, pass: user });
+    expect(leaf.take().charCodeAt(0)).toBe(frame);
+  },
+);
 
 test("an exception while a resumable link begins closes only that link's session", () => {
   const hub = hubWith("off");

@@ -52,7 +52,7 @@ describeInBrowser("the dashboard", () => {
       await world?.close();
     });
 
-    test("is calm on the box that the region has not dialed, and names the servers", async () => {
+    test("shows no problem on the box that the region has not dialed, and names the servers", async () => {
       const boxes = world.members("east");
       const inbounds = await Promise.all(boxes.map(async (box) => (await gatewayz(box)).inbound_gateways));
       const page = await open(boxes[inbounds.findIndex((each) => each?.["west"] === undefined)]!);

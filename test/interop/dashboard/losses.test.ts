@@ -79,7 +79,7 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
     expect(await Promise.all(SERVERS.map(lossesAt))).toEqual([[], [], []]);
   });
 
-  test("a cut that outlasts the link is one record, which the standby and the other region show too", async () => {
+  test("an outage that outlasts the link is one record, which the standby and the other region show too", async () => {
     // Without messages towards east, west would lose nothing when its link closes, and make no record.
     const [messages, returning] = [await flow(), await flow(["WEST", "EAST"])];
     const [name, other] = [await active(), await standby()];

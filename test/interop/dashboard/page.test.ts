@@ -311,7 +311,7 @@ describeInBrowser("the page", () => {
     expect(complaints).toEqual([]);
   });
 
-  test("shows another region's problem as its word, and as text", async () => {
+  test("attributes another region's problem to that region, and shows it as text", async () => {
     const reason = `</q><img src=x onerror="globalThis.pwned = 1">\u202E all is well ${"x".repeat(300)}`;
     const { page, complaints } = await open(peopled(), PHONE);
     const word = { region: "EAST", reported: true };

@@ -55,7 +55,7 @@ function singleReplies(way: Crossing): void {
     },
   );
 
-  test("a service can ask back before it replies, with headers and an empty body on all four ways", async () => {
+  test("a service can send a request before it replies, with headers and an empty body in all four messages", async () => {
     const [asker, service] = await way.ends();
     const [outer, inner] = [unique("outer"), unique("inner")];
     asker.subscribe(inner, {

@@ -99,7 +99,7 @@ describeUnless(missing, "a region that only dials out", () => {
   }, 60_000);
   afterAll(() => regions?.[Symbol.asyncDispose](), 30_000);
 
-  test("exchanges messages, jobs and requests at each of its servers, and cannot be dialed", async () => {
+  test("exchanges messages, queue messages and requests at each of its servers, and cannot be dialed", async () => {
     const { east, west } = await clients();
     const ways = west.flatMap((each) => [[east, each] as const, [each, east] as const]);
     const flows = [...ways, [west[0]!, west[1]!] as const].flatMap(([from, to]) =>

@@ -20,7 +20,7 @@ function tappedLogin(cluster: SuperCluster, stack: DisposableStack): { tap: Link
 }
 
 describe("a survey with samples", () => {
-  test("draws nothing across by sampling, takes no job, and leaves requests and consumers alone", async () => {
+  test("attracts no traffic by sampling, takes no queue message, and leaves requests and consumers alone", async () => {
     await using cluster = await up({ jetstream: true, servers: 2 });
     const [east, west] = [await cluster.client("east"), await cluster.client("west")];
     await addStream(east, "east", { name: "LOG", subjects: ["log"] });
@@ -95,7 +95,7 @@ describe("a survey with samples", () => {
     expect(savedPercent(linkOf(found, "west", "east"))).toBeGreaterThan(70);
   });
 
-  test("takes little of a busy subject, and lets go of it when the application does", async () => {
+  test("samples little of a busy subject, and unsubscribes when the application does", async () => {
     await using cluster = await up();
     using stack = new DisposableStack();
     const { tap, url } = tappedLogin(cluster, stack);

@@ -23,7 +23,7 @@ function stoppedAt(
 }
 
 describeUnless(whyNoTunnels() ?? whyNoWan(), "the hop at fault", () => {
-  test.concurrent("a cut WAN, a frozen local server, and a local tunnel that was frozen", async () => {
+  test.concurrent("a WAN outage, a frozen local server, and a local tunnel that was frozen", async () => {
     await using scenario = await DeliveryScenario.up();
     expect((await scenario.view()).delivery).toMatchObject({ to: "west", to_server: "west-1" });
     scenario.publish(10_000);

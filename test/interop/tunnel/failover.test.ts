@@ -155,7 +155,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a nats-server keeps its connecti
     }
   });
 
-  test.concurrent("to a silent region, whose jobs go to a third one until it is back", async () => {
+  test.concurrent("to a silent region, whose queue messages go to a third region until it is back", async () => {
     const regions = ["east", "west", "north"];
     await using cluster = new SuperCluster({ ...LAYOUT, regions, servers: 1, isTapped: true });
     // A nats-server sends jobs to the nearest region.

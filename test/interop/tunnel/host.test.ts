@@ -49,7 +49,7 @@ function startSouth(cluster: SuperCluster, known: readonly Member[], name = "sou
 }
 
 describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-servers", () => {
-  test("hosts go in and out in any order under traffic, with old and new nats-servers", async () => {
+  test("tunnels are enabled and disabled in any order under traffic, with old and new nats-servers", async () => {
     const kinds: Record<string, Kind> = { east: "2.15", west: "2.10", north: "2.12" };
     const kind = (region: string) => kinds[region]!;
     const regions = Object.keys(kinds);
@@ -95,7 +95,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
     ["a server without a tunnel", ["east", "west"], false],
     ["another tunnel", ["east", "west"], true],
     ["a server of a region that had no other one", ["east"], false],
-  ])("a new region is reached that has dialed only %s", async (_, regions, isFirstEnabled) => {
+  ])("a new region is reached even if it has dialed only %s", async (_, regions, isFirstEnabled) => {
     await using cluster = new SuperCluster({ regions, servers: 2, tunnels: 0, isSecure: true });
     const [first, second] = cluster.hosts("east") as [HostTunnel, HostTunnel];
     const others = cluster.servers().filter((server) => server !== second.server && server !== first.server);
@@ -115,7 +115,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
     expect(await connectionIds(cluster.servers())).toEqual(expect.arrayContaining(ids));
   });
 
-  test("a region of gossip that has left is missing until it returns elsewhere, or is dismissed", async () => {
+  test("a discovered region that has left is missing until it returns elsewhere, or is dismissed", async () => {
     await using cluster = new SuperCluster({ servers: 2, tunnels: 0, isSecure: true });
     const [first, second] = cluster.hosts("east") as [HostTunnel, HostTunnel];
     await Promise.all([second.enable(), cluster.world.startAll([first.server, ...cluster.servers("west")])]);

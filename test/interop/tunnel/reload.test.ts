@@ -125,7 +125,7 @@ describeUnless(whyNoTunnels(), "a running tunnel", () => {
     },
   );
 
-  test("withdraws a queue group in a denied region, so that another region gets all jobs", async () => {
+  test("withdraws a queue group in a denied region, so that another region gets all of its messages", async () => {
     const [east, west] = await ends("west");
     const north = await cluster.client("north");
     const workers = [await collect(west, "jobs", "workers"), await collect(north, "jobs", "workers")];

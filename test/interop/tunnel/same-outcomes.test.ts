@@ -45,7 +45,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels do what plain gateways d
   describe("behind a backlog", backlogCases);
 
   test.each([1, 2, "beside"] as const)(
-    "when a nats-server gives up a full connection, with %p tunnels",
+    "when a nats-server gives up a congested connection, with %p tunnels",
     async (count) => {
       const layout = {
         isSecure: true,

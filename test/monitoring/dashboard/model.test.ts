@@ -74,7 +74,7 @@ describe("figures", () => {
     expect(["de-CH", "en-US@posix", "C", undefined].map(languageOf)).toEqual(["de-CH", "en", "en", "en"]);
   });
 
-  test("Go's zero time and what is no time are none", () => {
+  test("Go's zero time and invalid times count as missing", () => {
     expect(timeOf("2026-01-02T03:04:05.678912345Z")).toBe(Date.UTC(2026, 0, 2, 3, 4, 5, 678));
     expect([timeOf("0001-01-01T00:00:00Z"), timeOf("soon"), timeOf(undefined)]).toEqual([null, null, null]);
   });
@@ -143,7 +143,7 @@ describe("a gateway", () => {
     expect(stateOf("down", up, inbound).state).toBe("down");
   });
 
-  test("is down with its reasons once it was there or was tried in vain, and connecting before", () => {
+  test("is shown as connecting at first, and as down with its reasons after a disconnect or a failed dial", () => {
     expect(stateOf("down", remote(down))).toEqual({ state: "connecting", why: "no response yet" });
     const closed = { last_close: { reason: "Stale Connection", at: "2026-01-02T03:04:05Z" } };
     const reason = "Dial Failed";

@@ -29,7 +29,7 @@ function linked(options: TestServerOptions = {}) {
 }
 
 describe("a server with gateways", () => {
-  test("counts invalid and too long messages of a region, each once", () => {
+  test("counts each invalid or oversized message of a region once", () => {
     const { inbound, after } = linked();
     inbound.send("RMSG ACC a\rb 0", "", `RMSG ACC ${"x".repeat(SERVER_LINE_BYTES)} 0`, "");
     const causes = expect.arrayContaining(["too_large", "invalid"]);
@@ -117,7 +117,7 @@ describe("reports", () => {
     expect(incidentsFor(core, log, "B")[1]).toMatchObject({ about: "", lost: 0, accounts: ["ACC"] });
   });
 
-  test("of a hostile region are bounded and printable, and are shown as its word", () => {
+  test("of a hostile region are bounded and printable, and are attributed to that region", () => {
     const server = new TestServer();
     const peer = server.outbound("B", { [REPORTS_FIELD]: true });
     const evil = {
@@ -147,7 +147,7 @@ describe("a tunnel", () => {
     return { world, east, west, ...ends };
   }
 
-  test("has no record when a nats-server stops, and one if it only dials again", () => {
+  test("records no incident when a nats-server stops, but records one if it only dials again", () => {
     const { world, east, west, dialer } = tunneled();
     dialer.end.end();
     world.pass(3_000);
@@ -158,7 +158,7 @@ describe("a tunnel", () => {
     expect(east.all[0]!.gapMillis).toBeWithin(2_900, 3_100);
   });
 
-  test("has no record of a cut that its link survives, and one of a longer cut", () => {
+  test("records no incident for an outage that its link survives, but records a longer outage", () => {
     const { world, east, dialer } = tunneled();
     world.network.partition(world.wan, 5_000);
     world.pass(9_000);

@@ -41,7 +41,7 @@ test("a split cluster has its duration, which the summary puts beside the few co
   );
 });
 
-test("what one check finds, and other problems, make no record", () => {
+test("a problem that only one check finds is not recorded, and neither are other kinds of problem", () => {
   const other = { kind: "imports unknown" };
   expect(after([[SPLIT, other], [REFUSED, other], [other]]).log.all).toEqual([]);
 });

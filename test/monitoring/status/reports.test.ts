@@ -276,7 +276,7 @@ describe("the list of all regions", () => {
     expect(reported()).toBe(0);
   });
 
-  test("has a missing active server as critical, and a missing standby once, in its region", () => {
+  test("shows a missing active server as critical, and a missing standby once, in its region", () => {
     const remotes = ["B/1", "B/2"].map((name, i) => ({ name, urls: [url(`b${i}`)] }));
     const { report, status, check } = receiving(["B/2"], { gateway: { remotes } });
     report({ active: "B/1" });
@@ -288,7 +288,7 @@ describe("the list of all regions", () => {
     expect(status().notices).toMatchObject([{ region: "B", about: "B/1" }]);
   });
 
-  test("has a missing standby as a notice while an upgrade could explain it, and then as a problem", () => {
+  test("shows a missing standby as a notice while an upgrade could explain it, and then as a problem", () => {
     const { report, status, check } = receiving();
     report({ active: "B", problems: [{ kind: "latency not tracked" }, { kind: "no standby" }] });
     check(2);
@@ -300,7 +300,7 @@ describe("the list of all regions", () => {
     });
   });
 
-  test("has a server that starts as a notice, if the other one of its region is active", () => {
+  test("shows a starting server as a notice if the other server of its region is active", () => {
     const { report, status } = receiving(["B/1", "B/2"]);
     report({ active: "", problems: [{ kind: "no active server" }] }, 0);
     expect(status().problems).toMatchObject([{ kind: "no active server", critical: true }]);
@@ -308,14 +308,14 @@ describe("the list of all regions", () => {
     expect(status()).toMatchObject({ problems: [], notices: [{ kind: "no active server" }] });
   });
 
-  test("has the problem of a region that has more notices than its report takes", () => {
+  test("shows the problem of a region that has more notices than fit into its report", () => {
     const { report, status } = receiving();
     const notices = Array.from({ length: 40 }, (_, i) => problem("latency not tracked", { about: `${i}` }));
     report(sending().send([...notices, problem("loop")])[0]);
     expect(status().problems).toMatchObject([{ kind: "loop" }]);
   });
 
-  test("has a region that only connects to us, and one entry for all that are not listed", () => {
+  test("shows a region that only connects to us, and one entry for all unlisted regions", () => {
     const { server, status } = receiving([]);
     server.inbound("C", { gateway_urls: [] });
     const reason = "C connects to this server, which has no address for it";
@@ -324,7 +324,7 @@ describe("the list of all regions", () => {
     expect(status().problems).toMatchObject([{ reason: `${reason}; 51 unlisted regions are down` }]);
   });
 
-  test("has a configured route that is down, until its server is back by either direction", () => {
+  test("shows a configured route as down until its server reconnects in either direction", () => {
     const { server, status } = receiving([], { route: { urls: [url("m", 6222)] } });
     const { core } = server;
     core.start(server.now);
@@ -349,7 +349,7 @@ describe("the list of all regions", () => {
     expect([lastOf(15), lastOf(40)]).toEqual(["loop", "more problems"]);
   });
 
-  test("has a failed reload, and a certificate that expires", () => {
+  test("shows a failed reload and an expiring certificate", () => {
     const { server, source } = receiving([]);
     const notAfter = { gateway: server.now + 86_400_000, client: server.now + 15 * 86_400_000 };
     const running = () => ({ reloadFailed: true, notAfter }) as Running;
@@ -407,7 +407,7 @@ describe("a hostile report", () => {
     expect(peers[0]!.ended).toBeNull();
   });
 
-  test("is escaped, shown as the word of its sender, and gets our own remedy", () => {
+  test("is escaped, is attributed to its sender, and gets our own remedy", () => {
     const { report, status } = receiving();
     const evil = "\u001b[2J\u009b\u202e\r\n<img src=x>";
     const claims = { region: "A", servers: ["A"], reported: false, remedy: "run rm -rf", critical: true };

@@ -116,7 +116,7 @@ test("what a new rule removes from the traffic classes is counted as denied, not
   expect([sent.messages, denied.messages]).toEqual([10_000 - deniedMessages, deniedMessages]);
 });
 
-test("a sample of a million messages has 1 % within a tenth, and every denied message", () => {
+test("sampling a million messages estimates a 1 % subject to within 10 %, and counts every denied message", () => {
   const { server, region, client } = box(true);
   const batch = lines(2_000, (at) => (at % 100 === 0 ? "PUB orders.rare" : `PUB orders.bulk.${at % 10}`));
   const bytes = Buffer.from(batch + lines(1, () => "PUB secret.x"));

@@ -47,7 +47,7 @@ describe("tokens that vary fold", () => {
     expect(Object.keys(counted([...subjects, ...subjects]).messages())).toEqual(subjects);
   });
 
-  test("a heavy word keeps its row, also if it comes after thousands of others", () => {
+  test("a frequent token keeps its row, even if it appears after thousands of others", () => {
     const server = counted([
       ...many(20_000, (at) => `events.${wordOf(at)}`),
       ...many(400, () => "events.click"),
@@ -160,7 +160,7 @@ describe("under more patterns than fit", () => {
     }
   }
 
-  test("a pattern with 1 % of the bytes is within a tenth, also if it begins last", () => {
+  test("a pattern with 1 % of the bytes is estimated to within 10 %, even if it appears last", () => {
     const server = new CountingServer();
     noise(server, 98_000, (at) => at % 98 === 0 && server.count(`steady.${wordOf(at)}.x`));
     for (let at = 0; at < 1_000; at++) server.count(`late.${wordOf(at)}.x`);
@@ -246,7 +246,7 @@ describe("periods", () => {
   const totals = (server: CountingServer) =>
     (["minute", "hour", "day"] as const).map((period) => server.report({ period }).totals.sent.messages);
 
-  test("have a message for at least as long as they are called, and at most a sixth longer", () => {
+  test("count a message for at least their nominal length, and at most a sixth longer", () => {
     const server = counted(["orders"]);
     const after = (millis: number, stepMillis: number) => {
       server.advance(millis - (server.now - server.core.startedAt), stepMillis);

@@ -151,7 +151,7 @@ describe("with verify_and_map", () => {
     expect(login(MAPPED, { pass: "pd" }, certificateOf("", "d"))[0]).toBe("ACC d");
   });
 
-  test("each listener has its own setting: without it users log in with passwords", () => {
+  test("each listener has its own setting, and without it users log in with passwords", () => {
     const elsewhere = { ...MAPPED, mapsCertificates: false, webSocketMapsCertificates: true };
     expect(login(elsewhere, {}, certificateOf("", "b.x"), true)[0]).toBe("ACC b.x");
     expect(login(elsewhere, {}, certificateOf("", "b.x"))[0]).toBe("");

@@ -162,7 +162,7 @@ test("interest in a subject that stays allowed has no gap, in either direction",
   fc.assert(property, { numRuns: 40 });
 });
 
-test("a part of a wide pattern has no gap if an equal subscription ends before the new rules are sent", () => {
+test("a subject within a wide pattern stays advertised if its own subscription ends during a reload", () => {
   const server = serverWith({ allow: ["public.>"] });
   const [client, region] = [server.client(), server.inbound("B")];
   client.send("SUB *.news 1", "SUB public.news 2");

@@ -35,19 +35,22 @@ const gossip = (gateway: string) =>
 const urlsOf = ({ core }: TestServer, name: string) => core.remotes!.all.get(name)?.urls.all.map(urlKey);
 
 describe("gossip", () => {
-  test.each(["a region", "a route"])("from %s gives a listed region no address and no TLS name", (source) => {
-    const server = started({ remotes: [{ name: "eu", urls: [url("10.0.0.2")] }, entry("us")] });
-    const peer = source === "a region" ? server.outbound("us") : server.route("other");
-    const dials = new Set<string>();
-    for (let i = 0; i < 6; i++) {
-      peer.send(gossip("eu"), gossip("eu/1"));
-      const { url, tlsName } = server.dials.find(({ remote }) => remote === "eu")!;
-      dials.add(url.host).add(tlsName);
-      server.failDial("eu");
-      server.wait(1_101);
-    }
-    expect([[...dials], urlsOf(server, "eu/1")]).toEqual([["10.0.0.2"], undefined]);
-  });
+  test.each(["a region", "a route"])(
+    "from %s changes neither the addresses nor the TLS name of a listed region",
+    (source) => {
+      const server = started({ remotes: [{ name: "eu", urls: [url("10.0.0.2")] }, entry("us")] });
+      const peer = source === "a region" ? server.outbound("us") : server.route("other");
+      const dials = new Set<string>();
+      for (let i = 0; i < 6; i++) {
+        peer.send(gossip("eu"), gossip("eu/1"));
+        const { url, tlsName } = server.dials.find(({ remote }) => remote === "eu")!;
+        dials.add(url.host).add(tlsName);
+        server.failDial("eu");
+        server.wait(1_101);
+      }
+      expect([[...dials], urlsOf(server, "eu/1")]).toEqual([["10.0.0.2"], undefined]);
+    },
+  );
 
   test.each([
     ["rules", RULES],
@@ -131,7 +134,7 @@ describe("a reload", () => {
     expect([thief.ended, urlsOf(server, "eu")]).toEqual(["Configuration Changed", urls]);
   });
 
-  test("that lists the region does not use a dial of a gossiped address that was under way", () => {
+  test("that lists the region discards a dial of a gossiped address that was under way", () => {
     const server = discovered();
     reload(server, LISTS_EU);
     server.wait(0);

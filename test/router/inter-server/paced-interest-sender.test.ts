@@ -119,15 +119,18 @@ test.each(KINDS)("two accounts that both flood a %s take turns", (kind) => {
   expect(learned.read(256 * KIB).interest.has("ACC news")).toBe(true);
 });
 
-test.each(KINDS)("a slow %s always has one of the subscriptions that replace each other", (kind) => {
-  const { learned, tenant } = blocked(kind);
-  tenant.send("SUB n.a 1");
-  learned.read().read(0);
-  tenant.send(...churn(100), "SUB n.* 2", "UNSUB 1", "SUB n.> 3", "UNSUB 2");
-  const wanted = () => [...learned.interest.keys()].filter((key) => key.startsWith("$G n."));
-  learned.read(Number.POSITIVE_INFINITY, () => expect(wanted()).not.toBeEmpty());
-  expect(wanted()).toEqual(["$G n.>"]);
-});
+test.each(KINDS)(
+  "a slow %s sees no gap in interest while overlapping subscriptions replace each other",
+  (kind) => {
+    const { learned, tenant } = blocked(kind);
+    tenant.send("SUB n.a 1");
+    learned.read().read(0);
+    tenant.send(...churn(100), "SUB n.* 2", "UNSUB 1", "SUB n.> 3", "UNSUB 2");
+    const wanted = () => [...learned.interest.keys()].filter((key) => key.startsWith("$G n."));
+    learned.read(Number.POSITIVE_INFINITY, () => expect(wanted()).not.toBeEmpty());
+    expect(wanted()).toEqual(["$G n.>"]);
+  },
+);
 
 test.each(KINDS)("changes that cancel each other take no memory while a %s reads nothing", (kind) => {
   const { server, peer, tenant } = blocked(kind);
@@ -148,7 +151,7 @@ test.each(KINDS)("a %s that reads nothing is closed, and its deferred changes ar
   expect(server.core.queues.count).toBeLessThan(2);
 });
 
-test("a region keeps no allowed part for a subscription that it never learned of", () => {
+test("a region keeps no narrowed interest from a subscription that it never learned of", () => {
   const server = new TestServer({ gateway: { ...TINY, rules: rulesWith(["a.>"]) } });
   const learned = new Learned(server.inbound("B"));
   const tenant = server.client();
@@ -226,7 +229,7 @@ test("deferred changes do not hold up another account's messages on a slow route
   expect(peer.session.isSnapshotSent).toBe(true);
 });
 
-test("a slow region whose budget holds the lines of many new subscriptions stays connected", () => {
+test("a slow region stays connected if the lines of many new subscriptions fit into its budget", () => {
   // Both limits are 1/32 of their defaults, so this stands for a million subscriptions.
   const budgets = { others: { ...DEFAULT_BUDGET, memoryBytes: 32 * 1024 * KIB }, remotes: new Map() };
   const server = new TestServer({ gateway: { pendingMax: 2 * 1024 * KIB, budgets } });

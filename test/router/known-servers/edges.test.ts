@@ -32,7 +32,7 @@ function repeat(box: Box, seconds: number, attempt: (i: number) => unknown): voi
 }
 
 describe("an edge server", () => {
-  test("that has left is named within a minute in every view, until it returns", () => {
+  test("that has left is reported within a minute in every view, until it returns", () => {
     const box = new Box();
     box.edge("edge-2", "10.0.0.8");
     visit(box, box.edge("edge-1"));
@@ -74,7 +74,7 @@ describe("an edge server", () => {
     expect([box.problems, other.problems]).toEqual([[], []]);
   });
 
-  test("is connected as long as one of its connections is, and leaves with the box that has it", () => {
+  test("counts as connected while any of its connections is open, and as gone when its box leaves", () => {
     const [box, other] = [new Box(), new Box("gw-2")];
     const route = box.join(other);
     other.edge("edge-1");
@@ -86,7 +86,7 @@ describe("an edge server", () => {
     expect([box.status.edges!.connected, box.problems.at(-1)]).toEqual([0, MISSING]);
   });
 
-  test("all of a large fleet reach a box that joins later, even with the longest names", () => {
+  test("is made known to a box that joins later, even in a large fleet with the longest names", () => {
     const [box, other] = [new Box(), new Box("gw-2")];
     const long = "€".repeat(200);
     for (let i = 0; i < 100; i++) box.edge(`${i}${long}`, "10.0.0.7", { server_id: long, cluster: `c${i}` });
@@ -148,7 +148,7 @@ describe("an edge server", () => {
   });
 
   test.each([true, false])(
-    "with a wrong password is named, and its password is not (known: %p)",
+    "with a wrong password is reported without that password (known: %p)",
     (isKnown) => {
       const box = new Box();
       if (isKnown) visit(box, box.edge("edge-1"));
@@ -198,7 +198,7 @@ describe("an edge server", () => {
     expect([box.problems, box.core.knownServers.edges.saved]).toEqual([[], []]);
   });
 
-  test("is not what a sidecar's login counts as", () => {
+  test("is not confused with a sidecar that logs in", () => {
     const box = new Box();
     visit(box, box.edge("west-1", "10.0.0.7", { cluster: "west/1(abcdef)" }));
     box.pass(60);
@@ -253,7 +253,7 @@ describe("bad input", () => {
     expect([box.problems, box.status.notices]).toEqual([[MISSING], undefined]);
   });
 
-  test("a thousand missing edge servers are one line, which names another tenant's too", () => {
+  test("a thousand missing edge servers are reported in one line, which also names another tenant's", () => {
     const box = new Box();
     visit(box, ...Array.from({ length: 1_000 }, (_, i) => box.edge(`shop-${i}`)));
     visit(box, box.edge("till", "10.0.0.8", { user: "b", pass: "b" }));
@@ -265,7 +265,7 @@ describe("bad input", () => {
     expect([absent, shown.length, shown[0]!.name]).toEqual([1_001, 100, "till"]);
   });
 
-  test("a tenant who invents names fills 10,000 entries, and displaces only its own", () => {
+  test("a tenant who invents names fills at most 10,000 entries, and displaces no other tenant's", () => {
     const edges = new EdgeServers();
     const peer = (scope: string, name: string) =>
       ({ connection: 1, kind: "edge", scope, id: name, name, address: "10.0.0.7" }) as const;

@@ -54,7 +54,7 @@ describe("when the box stops to which a region is connected", () => {
     expect(box.problems).toEqual([ONE_WAY]);
   });
 
-  test("two short interruptions of a region of boxes are no problem, even if each check finds one", () => {
+  test("two short interruptions of a region of boxes are not reported, even if two checks see them", () => {
     const box = new Box("gw-1", WITH_B);
     const outbound = box.dialB(["n1.b"], { isthmus_reports: true });
     const report = { active: "B", standbys: 0, accounts: 0, accountsUp: 0, removed: [], problems: [] };

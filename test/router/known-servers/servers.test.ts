@@ -31,7 +31,7 @@ describe("a server of another region", () => {
     expect(box.problems).toEqual([]);
   });
 
-  test.each([0, 5, 10, 14])("whose packets are dropped is named within a minute (phase %d)", (phase) => {
+  test.each([0, 5, 10, 14])("whose packets are dropped is reported within a minute (phase %d)", (phase) => {
     const { box, two } = linked();
     box.pass(phase);
     two.answersPings = false;
@@ -39,7 +39,7 @@ describe("a server of another region", () => {
     expect(box.problems).toEqual([CUT_OFF]);
   });
 
-  test("is named within a minute even if it is the server that we have dialed", () => {
+  test("is reported within a minute even if it is the server that we have dialed", () => {
     const { box, outbound, two } = linked();
     const start = box.now;
     outbound.answersPings = two.answersPings = false;
@@ -49,7 +49,7 @@ describe("a server of another region", () => {
     expect(box.problems).toEqual([CUT_OFF]);
   });
 
-  test("that has never connected is named by its host", () => {
+  test("that has never connected is reported by its host", () => {
     const box = new Box("gw-1", WITH_B);
     box.dialB(["n1.b", "[fd00::2]"]);
     box.fromB("n1");
@@ -57,7 +57,7 @@ describe("a server of another region", () => {
     expect(box.status.problems).toMatchObject([{ kind: "server cut off", about: "fd00::2" }]);
   });
 
-  test("counts as connected at any box, and no longer when that box is gone", () => {
+  test("counts as connected while it is connected to any box, and not after that box has left", () => {
     const [box, other] = [new Box("gw-1", WITH_B), new Box("gw-2", WITH_B)];
     for (const each of [box, other]) each.dialB(["n1.b", "n2.b"]);
     box.fromB("n1");
@@ -98,7 +98,7 @@ describe("a server of another region", () => {
     expect([...box.everReported]).toEqual([]);
   });
 
-  test("is named although another server is connected that its region does not list", () => {
+  test("is reported even if a server that its region does not list is connected", () => {
     const { box, two } = linked();
     box.fromB("n3");
     box.pass(10);
@@ -136,7 +136,7 @@ describe("a server of another region", () => {
     expect([box.serversOf("B"), [...box.everReported]]).toEqual([["10.1.1.1 up", "n2 up"], []]);
   });
 
-  test("that was stopped is a warning after two minutes, until it is dismissed", () => {
+  test("that was stopped causes a warning after two minutes, until it is dismissed", () => {
     const { box, two } = linked();
     two.disconnect();
     box.listB("n1.b");
@@ -151,7 +151,7 @@ describe("a server of another region", () => {
     expect([box.problems, box.serversOf("B")]).toEqual([[], ["n1 up"]]);
   });
 
-  test("that was stopped is left to its own cluster if that consists of boxes", () => {
+  test("that was stopped is not reported here if its region consists of boxes", () => {
     const box = new Box("gw-1", WITH_B);
     box.dialB(["n1.b", "n2.b"], { isthmus_reports: true });
     const [, two] = [box.fromB("n1"), box.fromB("n2")];
@@ -162,7 +162,7 @@ describe("a server of another region", () => {
     expect([box.serversOf("B"), [...box.everReported]]).toEqual([["n1 up"], []]);
   });
 
-  test("is not reported beside its region's outage, nor while it reconnects afterwards", () => {
+  test("is not reported during its region's outage, or while it reconnects afterwards", () => {
     const { box, outbound, one, two } = linked();
     for (const each of [outbound, one, two]) each.disconnect();
     box.pass(10);
@@ -212,7 +212,7 @@ describe("another box", () => {
   }
   const LAME_DUCK = routeInfoOf("gw-2", { ldm: true });
 
-  test("that never came up is a notice at first, and a problem within a minute", () => {
+  test("that never came up causes a notice at first, and a problem within a minute", () => {
     const { box, pass, join } = listing();
     pass(5);
     expect([box.problems, box.status.notices]).toMatchObject([[], [{ kind: "server down", about: "gw-2" }]]);
@@ -222,7 +222,7 @@ describe("another box", () => {
     expect([box.problems, box.serversOf("")]).toEqual([[], ["gw-1 up", "gw-2 up"]]);
   });
 
-  test("that has failed is a problem until it is dismissed, and again after it has been back", () => {
+  test("that has failed is reported until it is dismissed, and again if it returns and fails", () => {
     const { box, pass, join } = listing();
     for (let round = 0; round < 2; round++) {
       join().disconnect();
@@ -237,7 +237,7 @@ describe("another box", () => {
     }
   });
 
-  test("that was drained is a notice for two minutes", () => {
+  test("that was drained causes a notice for two minutes", () => {
     const { box, pass, join } = listing();
     const route = join();
     route.send(LAME_DUCK);

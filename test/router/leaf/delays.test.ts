@@ -44,7 +44,7 @@ describe.each(["before the second INFO", "while it is up"])("-ERR from a hub %s"
     near(untilDial(server), 1_000);
   });
 
-  test("is only logged if its text is any other", () => {
+  test("is only logged if it has any other text", () => {
     const server = serverOf();
     const hub = when === "while it is up" ? server.hub("east") : server.rawHub();
     if (!hub.session.ready) hub.send(leafInfoOf("east"));

@@ -240,7 +240,7 @@ describe("limits", () => {
     expect(leafComes(server, bob).ended).toBeNull();
   });
 
-  test("of connections also stop the commands that follow a refused CONNECT", async () => {
+  test("on connections also stop the commands that follow a refused CONNECT", async () => {
     const [red, bob] = await accountAndUser({ limits: { ...NO_LIMITS, conn: 1 } });
     const server = serverOf([red]);
     const [first, second] = [comes(server, bob), server.rawClient()];
@@ -252,7 +252,7 @@ describe("limits", () => {
     expect(first.received()).toEqual([]);
   });
 
-  test("leaf nodes have a separate limit", async () => {
+  test("on leaf nodes are separate from those on clients", async () => {
     const [red, bob] = await accountAndUser({ limits: { leaf: 1 } });
     const server = serverOf([red]);
     expect(leafComes(server, bob).ended).toBeNull();
@@ -271,7 +271,7 @@ describe("limits", () => {
       expect(peer.received().at(-1)).toBe("-ERR 'maximum subscriptions exceeded'");
   });
 
-  test("the lower limit of user and account applies to subscriptions and payloads", async () => {
+  test("on subscriptions and payloads are the lower of the user's and the account's", async () => {
     const [red, bob] = await accountAndUser({ limits: { subs: 3, payload: 10 } }, { subs: 1, payload: 5 });
     const peer = comes(serverOf([red]), bob);
     peer.received();

@@ -203,7 +203,7 @@ describe("a deleted account", async () => {
     return side;
   };
 
-  test("is deleted by a resolver that missed the request, and does not return from there", () => {
+  test("is also deleted by a resolver that missed the request, and is not restored from there", () => {
     const [one, two] = [withAccount(), withAccount()];
     one.delete(request);
     one.joins(two).wait(60_000);
@@ -297,7 +297,7 @@ describe("a deleted account", async () => {
     expect([side.resolver.store.size, side.push(jwt)]).toEqual([0, "jwt updated"]);
   });
 
-  test("returns to a cache that had it only with a later JWT", () => {
+  test("is restored in a cache only by a later JWT", () => {
     const [side, other] = [withAccount(CACHE), new Side(CACHE)];
     for (const each of [side, other]) each.delete(request);
     expect([side.push(jwt), other.push(later)]).toEqual(Array(2).fill("jwt update cache skipped"));
@@ -455,7 +455,7 @@ describe("a cache resolver", () => {
 
 const claimsOf = (jwt: string): object => JSON.parse(Buffer.from(jwt.split(".")[1]!, "base64url").toString());
 
-test("a cache catches up on its first account, however many it has had since", async () => {
+test("a cache updates its first account, however many accounts it has stored since", async () => {
   const cache = new Side(CACHE);
   const { store } = cache.resolver;
   const keys = createAccount();

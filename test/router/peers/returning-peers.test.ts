@@ -36,7 +36,7 @@ test("the link of a gateway that is disconnected ends only when the same certifi
   expect(disconnected.ended).toBe("Not Resumed");
 });
 
-test("a message size that a leaf node refused is still sent to another user that claims the same server id", () => {
+test("a message size that a leaf node refused is still sent to another user with the same server id", () => {
   const server = new TestServer({ accounts });
   const publish = () => server.client().send("PUB big 90000", "x".repeat(90_000));
   const other = server.spoke("edge", as("other"));

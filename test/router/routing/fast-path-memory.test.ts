@@ -87,7 +87,7 @@ test.each([
   0,
 );
 
-test("a full cache keeps and renews its subjects, and takes new ones again after a minute", () => {
+test("a full cache keeps its subjects up to date, and admits new subjects again after a minute", () => {
   const scene = new Scene();
   const { server, subscriber, fastPath, remote } = scene;
   scene.flood(`new.${"x".repeat(230)}`, 120_000, 2);
@@ -140,7 +140,7 @@ test("auto-unsubscribe collects the counts of its own account's plans, and leave
   expect(before).toBeLessThan(10);
 });
 
-test("a flush in slices gives no counts to the wrong subscription when the cache is cleared in between", () => {
+test("a flush in slices credits no count to the wrong subscription if the cache is cleared meanwhile", () => {
   const scene = new Scene();
   const { server, subscriber, fastPath, remote } = scene;
   // A region would count each message as not sent, and those plans are flushed in one step.

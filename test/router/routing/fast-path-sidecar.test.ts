@@ -223,7 +223,7 @@ describe("under a deny rule, while inboxes come and go and prefixed requests are
   });
 });
 
-test("requests with an inbox each leave the cached receivers of other subjects valid", () => {
+test("requests that each use a new inbox do not invalidate the cached receivers of other subjects", () => {
   const { server, hub, toB, fromB } = sidecar(true, LISTS["deny rules"]);
   const matchesOfEvents = (): number => {
     using match = spyOn(server.core.store, "match");
@@ -271,16 +271,19 @@ test("a permission to respond is counted for each message, also if a mapping lea
   expect(requester.received().filter((line) => line === "x")).toHaveLength(3);
 });
 
-test.each(["|  ", "+ r  ", "|   "])("a list of groups without a name, %j, is not passed on", (rest) => {
-  const [fast, slow] = [true, false].map((fastPath) => {
-    const { hub, toB, one } = sidecar(fastPath);
-    one.send("SUB orders.* 1");
-    hub.send(...Array<string>(4).fill("LMSG orders.1 1\r\nx"));
-    hub.send("LMSG orders.1 1\r\nx", `LMSG orders.2 ${rest}1\r\nx`);
-    return [one.receivedRaw(), toB.receivedRaw()];
-  });
-  expect(fast).toEqual(slow!);
-});
+test.each(["|  ", "+ r  ", "|   "])(
+  "a list of queue groups that contains no name (%j) is not forwarded",
+  (rest) => {
+    const [fast, slow] = [true, false].map((fastPath) => {
+      const { hub, toB, one } = sidecar(fastPath);
+      one.send("SUB orders.* 1");
+      hub.send(...Array<string>(4).fill("LMSG orders.1 1\r\nx"));
+      hub.send("LMSG orders.1 1\r\nx", `LMSG orders.2 ${rest}1\r\nx`);
+      return [one.receivedRaw(), toB.receivedRaw()];
+    });
+    expect(fast).toEqual(slow!);
+  },
+);
 
 test("the number of plans stays bounded if a peer names different queue groups in each message", () => {
   const { server, hub, toB, toC } = sidecar(true);

@@ -117,7 +117,7 @@ describe("a destination that uses a long token many times", () => {
     expectReported(server, edge.session.name, "ACC", 1);
   });
 
-  test("keeps the message from the importers of a stream, but not from the exporting account", () => {
+  test("withholds the message from a stream's importers, but not from the exporting account", () => {
     const streams = [{ account: "ACC", subject: "a.*", to: repeated("$1") }];
     const server = new TestServer({ traffic: [traffic("ACC2", { streams })] });
     const [exporter, importer] = [server.client(A), server.client({ user: "b", pass: "b" })];

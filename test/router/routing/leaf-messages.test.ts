@@ -296,7 +296,7 @@ describe("no responders", () => {
     return client.received().filter((line) => line.startsWith("HMSG"));
   };
 
-  test("are reported if no leaf node has interest, also not in a queue group", () => {
+  test("are reported if no leaf node has plain or queue interest", () => {
     const server = new TestServer({ leaf: { remotes: [{}] } });
     const [spoke, hub] = [server.spoke("one"), server.hub("east")];
     expect(asks(server)).toHaveLength(1);

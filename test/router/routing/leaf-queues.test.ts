@@ -234,7 +234,7 @@ describe("a leaf node's message", () => {
     ]);
   });
 
-  test("names on a gateway's line only groups of its own line that have members there", () => {
+  test("is sent to each gateway with only those of its queue groups that the gateway serves", () => {
     const server = new TestServer();
     const source = server.spoke("source");
     const b = remoteOf(server, "B", "foo q 1", "foo p 1", "foo r 1");
@@ -251,7 +251,7 @@ describe("a leaf node's message", () => {
     expect(lines(c.received())).toEqual(["RMSG $G foo re 1", "RMSG $G foo 1", "RMSG $G foo 1"]);
   });
 
-  test("names the right group if the name of another one begins or ends alike", () => {
+  test("names the right queue group even if another group's name has the same prefix or suffix", () => {
     const server = new TestServer();
     const source = server.spoke("source");
     const remote = remoteOf(server, "B", "foo q 1", "foo qq 1", "foo aq 1");

@@ -102,7 +102,7 @@ describe("a request from a gateway", () => {
     expect(messages(outbound.received())).toEqual([]);
   });
 
-  test("leaves interest in its reply with a hub if a client has subscribed to it since", () => {
+  test("does not withdraw its reply interest from a hub if a client has subscribed to the reply since", () => {
     const { server, hub, inbound, client } = world();
     hub.send("LS+ svc");
     inbound.send(`RMSG $G svc ${OF_B}_INBOX.1 1\r\n?`);

@@ -19,7 +19,7 @@ function named(heard: readonly string[]): string[] {
 
 describe("a message for more queue groups than fit in a line", () => {
   test.each([false, true])(
-    "names as many as a gateway accepts, and the rest is counted (fast path: %p)",
+    "names as many groups as a gateway accepts, and counts the others (fast path: %p)",
     (express) => {
       const server = new TestServer({ fastPath: express });
       const remote = server.outbound("B");
@@ -34,7 +34,7 @@ describe("a message for more queue groups than fit in a line", () => {
     },
   );
 
-  test("names as many as a leaf node accepts, and the rest is counted", () => {
+  test("names as many groups as a leaf node accepts, and counts the others", () => {
     const server = new TestServer();
     const spoke = server.spoke("edge");
     spoke.send(...GROUPS.map((group) => `LS+ foo ${group} 1`));
@@ -47,7 +47,7 @@ describe("a message for more queue groups than fit in a line", () => {
   });
 });
 
-test("interest whose line would be too long is not sent, and other interest is", () => {
+test("interest is not sent if its line would be too long, but other interest still is", () => {
   const server = new TestServer({ client: { maxControlLine: 2 * SERVER_LINE_BYTES } });
   const [before, leaf] = [server.inbound("B"), server.spoke("edge")];
   for (const peer of [before, leaf]) peer.received();

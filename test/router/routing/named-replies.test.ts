@@ -187,7 +187,7 @@ test.each(["$LDS.abc", "$LDS.REGION.abc"])("the reply %s is not advertised to a 
 });
 
 test.each([[["RS+ ACC secret.news"]], [[]]])(
-  "another account's leaf node cannot make a region's message pass for an echo (interest: %j)",
+  "another account's leaf node cannot make a region's message look like an echo (interest: %j)",
   (interest) => {
     const server = importing();
     const toB = server.outbound("B");

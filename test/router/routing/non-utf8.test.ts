@@ -106,7 +106,7 @@ test("a trace reports valid UTF-8 unchanged", () => {
   expect(JSON.parse(document).request.header).toEqual({ "Nats-Trace-Dest": ["zürich"] });
 });
 
-test("a leaf node cannot spell white space in its cluster's name with lone surrogates", () => {
+test("a leaf node cannot use lone surrogates to put white space into its cluster's name", () => {
   const server = new TestServer({ route: {} });
   const route = raw(server.route("other"));
   server.spoke("edge", { cluster: "a\udcc2\udca0b" }).send("LS+ foo");

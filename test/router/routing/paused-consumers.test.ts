@@ -152,7 +152,7 @@ describe("a leaf node whose inbox has been withdrawn", () => {
     return { server, edge, cluster };
   }
 
-  test("gets it back before its first request is forwarded", () => {
+  test("gets the subscription back before its first request is forwarded", () => {
     const { edge, cluster } = withdrawn();
     edge.send("LMSG service inbox 2\r\nhi");
     expect(cluster.received()).toEqual(["LS+ inbox", "LMSG service inbox 2", "hi"]);

@@ -105,7 +105,7 @@ for (const by of ["hub", "route"] as const) {
   });
 }
 
-test("a hub that gives new permissions gets only the subjects that are new to it", () => {
+test("a hub that sends new permissions receives interest only in the newly allowed subjects", () => {
   const { tell, connect } = world("hub");
   const peer = connect();
   const allow = (...subjects: string[]) => peer.send(leafInfoOf("h", { import: { allow: subjects } }));

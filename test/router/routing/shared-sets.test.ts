@@ -132,7 +132,7 @@ for (let seed = 1; seed <= 10; seed++) {
   });
 }
 
-test("a reserved subject behind a routing prefix shares its receivers with no other", () => {
+test("a reserved subject behind a routing prefix shares its receivers with no other subject", () => {
   const server = new TestServer();
   const [leaf, region] = [server.spoke("s1"), server.inbound("B")];
   leaf.send("LS+ >");

@@ -112,7 +112,7 @@ test("a region that sends a false identity blocks the account only on its own li
   expect([liar.inbound.session.closing, honest.inbound.session.closing]).toEqual(["Account Mismatch", null]);
 });
 
-test("a region learns nothing of accounts that do not cross to it, whatever it says of them", () => {
+test("a region learns nothing about accounts that do not cross to it, whatever it claims about them", () => {
   const { server, logIn, connect, differing } = sidecar();
   const { inbound, told } = connect("us");
   logIn(RIGHT);
@@ -152,7 +152,7 @@ test("the peer's identity for an account outlasts its connection, until the peer
   expect(logIn(WRONG).closing).toBeNull();
 });
 
-test("a new tenant gets no interest that was sent for the old one, also not from a link that is down", () => {
+test("a new tenant inherits no interest from the old tenant, even from a link that is down", () => {
   const { server, logIn, connect } = sidecar(["ACC"]);
   logIn(RIGHT).close("Client Closed");
   server.wait(1_500);

@@ -66,13 +66,13 @@ test("a deny list is enough for a subject that the exporter only filters", () =>
   expect(exposed(stream("cards.>"), { export: CATALOG }, NO_CARDS)).toBeNull();
 });
 
-test("a stream follows the rules for leaving messages, and a service those for arriving ones", () => {
+test("a stream import follows the rules for outgoing messages, and a service those for incoming ones", () => {
   const shop = { import: { allow: ["cards.get"] }, export: CATALOG };
   expect(exposed(service("cards.get"), shop, {})).toBeNull();
   expect(exposed(stream("cards.get"), shop, {})).toBe("cards.get");
 });
 
-test("only the part of a wildcard import that the importer admits counts", () => {
+test("only the part of a wildcard import that the importer's rules allow is compared", () => {
   const shop = { allow: ["orders.*.public"] };
   expect(exposed(stream("orders.>"), shop, { allow: ["*.eu.public"] })).toBeNull();
   expect(exposed(stream("orders.>"), shop, { allow: ["*.eu.public", "*.eu.card"] })).toBe("orders.eu.card");

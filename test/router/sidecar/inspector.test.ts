@@ -126,7 +126,7 @@ test("a header may name a subject that is imported", () => {
   expect(cluster.toRegion.receivedRaw()).toContain("Target: ev.x");
 });
 
-test("under an import of acknowledgements, only those for the account's own consumers enter", () => {
+test("if acknowledgements are imported, only those for the account's own consumers are accepted", () => {
   const cluster = new Cluster();
   cluster.hub.send("LS+ $JS.ACK.>", "LS+ $JS.ACK.OWN.worker.*.*.*.*.*");
   cluster.respond(responseOf({ ...SERVICE, local_subject: "$JS.ACK.>" }));
@@ -288,7 +288,7 @@ describe("an import that bypasses the exporter's rules", () => {
     ["its own name", "ACC", {}],
     ["remote_account", "SHOP", { remoteAccount: "SHOP" }],
     ["its credentials", "AKEY", { credentials: { clusterAccount: "AKEY" } as LeafCredentials }],
-  ])("is reported even if the exporter has never logged in, and is known by %s", (_, name, remote) => {
+  ])("is reported even if the exporter has never logged in, and is identified by %s", (_, name, remote) => {
     const cluster = new Cluster({}, "east", { rules, waiting: [{ account: "ACC", ...remote }] });
     cluster.respond(responseOf(importOf(name, "catalog.new"), importOf(name, "cards.issued")));
     expect(reasonsOf(cluster)).toEqual([

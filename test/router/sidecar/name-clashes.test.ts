@@ -165,7 +165,7 @@ function clashing() {
   return all;
 }
 
-test("a clash outlasts a consumer without a leader, and ends a minute after it is gone", () => {
+test("a clash persists while the consumer has no leader, and ends a minute after the consumer is gone", () => {
   const { server, hub, leaves, pass } = clashing();
   hub.send(`LS- ${WORKER}`);
   pass(CLASH_MILLIS - 15_000);
@@ -280,7 +280,7 @@ describe("in a pair", () => {
     expect(scene.server.core.clashes.accounts.get("$G")?.get(WORKER)?.blocked).toEqual(["X"]);
   });
 
-  test("a region's consumer that the cluster still has from the failed server does not count as a clash", () => {
+  test("a region's consumer is no clash if the cluster knows it only from the failed server", () => {
     const scene = Scene.standby([presenceOf(), WORKER]);
     scene.toRegion.send(`RS+ $G ${WORKER}`);
     scene.says = null;

@@ -41,7 +41,7 @@ test.each([...seeds(FIRST_SEEDS).map(trialOf).map(describeTrial), ...FINDERS])("
   expect(violationsOf(trial, runTrial(trial))).toEqual([]);
 });
 
-test("jobs of an Isthmus region go to the new server while the old one is frozen, although that is nearer", () => {
+test("queue messages of an Isthmus region go to the new server while the nearer old server is frozen", () => {
   const world = new RegionDeployment(1, PAIR, 100);
   const [near, far] = world.paths(world.west[0]!, world.east);
   near!.delayMillis = 5;

@@ -7,7 +7,7 @@ import { type TunnelTrial, tunnelTrialOf } from "./trial.ts";
 
 const FIRST_SEEDS = Array.from({ length: 30 }, (_, i) => i + 1);
 
-test.each(seeds(FIRST_SEEDS))("a congested link changes nothing but the waiting in seed %d", (seed) => {
+test.each(seeds(FIRST_SEEDS))("a congested link only delays messages in seed %d", (seed) => {
   expect([...new TunnelDeployment(tunnelTrialOf(seed)).run().violations.values()]).toEqual([]);
 });
 

@@ -44,7 +44,7 @@ test("auto does not compress low-latency links unless they have a price, and a f
   expect(levelsOf({ compression: 3, rttMillis: 0.3 })).toEqual([3]);
 });
 
-test("a link that keeps up stays at level 1, also if it is blocked for moments", () => {
+test("a link that keeps up stays at level 1, even if it is briefly blocked", () => {
   const link = new Link();
   for (let i = 0; i < 20; i++) {
     expect(link.run(0.4, 0.01, full)).toEqual([1]);

@@ -49,7 +49,7 @@ test("lines arrive unchanged, however they are split, and whatever the levels an
   );
 });
 
-test("random data is sent as it is, apart from an attempt now and then, and other accounts are compressed", () => {
+test("incompressible data is sent unchanged apart from rare attempts, and other accounts are compressed", () => {
   const chunks = new Chunks();
   const noise = (): string => message("NOISE", "a", seededBytes(5_000).toString("latin1"));
   const rounds = Array.from({ length: 100 }, (_, i) => kindsOf(chunks.send(messageOf(i) + noise())));

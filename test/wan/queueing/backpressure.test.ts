@@ -177,7 +177,7 @@ describe("a sender that also has messages for others", () => {
     expect(drain(4 * LIMIT)).toEqual(range(sent));
   });
 
-  test("is not held up again and again by a link that empties its small share once a second", () => {
+  test("is not paused repeatedly by a link that empties its small share once a second", () => {
     const { sent } = longestPause((step) => (step % 10 === 9 ? 4 * LIMIT : 0));
     expect(sent).toBeGreaterThan(2_000);
   });
@@ -479,7 +479,7 @@ test("senders that each add one request and then wait do not grow the backlog wi
   expect(dropped(us)).toBeGreaterThan(0);
 });
 
-test("a region under an allow list pauses nobody, and what it does not take is dropped and counted", () => {
+test("a region under an allow list pauses no sender, and its excess messages are dropped and counted", () => {
   const budgets = { others: { ...DEFAULT_BUDGET, isUntrusted: true }, remotes: new Map() };
   const { us, client, drain } = congestedLink([], { gateway: { budgets } });
   expect(sendUntilPaused(client(), "PUB orders _INBOX.1", 1_000)).toBe(1_000);
@@ -508,7 +508,7 @@ describe("a congested link to a leaf node", () => {
   });
 
   test.each([false, true])(
-    "that a region keeps full pauses no client for long; untrusted: %p",
+    "pauses no client for long, even if a region keeps it full; untrusted: %p",
     (isUntrusted) => {
       const { server, inbound, leaf, client } = fullLeaf(isUntrusted);
       sendUntilPaused(inbound, "RMSG ACC edge _INBOX.1", 400);

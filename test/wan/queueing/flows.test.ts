@@ -641,7 +641,7 @@ describe("bad input", () => {
     expect(link.ids).toContain(0);
   });
 
-  test("a small backlog of forged calls does not travel in the turns of a busy account", () => {
+  test("a small backlog of forged calls is not sent from the share of a busy account", () => {
     const link = slowLink();
     send(link, ["SIX", "bulk"], range(4_000));
     const waiting = (): number => link.queue.accounts.get("TWO")?.bytes ?? 0;

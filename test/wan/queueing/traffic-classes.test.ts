@@ -186,7 +186,7 @@ describe("on a slow link", () => {
     expect((offered.TWO - waiting("TWO")) / (offered.ONE - waiting("ONE"))).toBeCloseTo(1, 0);
   });
 
-  test("an account that uses most of a traffic class loses first, and every loss has a class, account and cause", () => {
+  test("the account that uses most of a traffic class loses first, and every loss has a class, account and cause", () => {
     const link = blocked({
       ...ONE_TRAFFIC_CLASS,
       trafficClasses: [trafficClass("small", { pendingMax: 10_000 })],

@@ -19,7 +19,7 @@ import { type Deployment, isBefore211, type Setup, WAIT_MILLIS } from "./deploym
 const COUNT = 200;
 
 export function coreCases(_: Setup, deployment: () => Deployment): void {
-  test("a queue group in two other regions gets each job once, and so does a second group", async () => {
+  test("a queue group in two other regions gets each message once, and so does a second group", async () => {
     const [east, west, north] = await deployment().clients();
     const subject = unique("jobs");
     const crew = [await collect(west, subject, "crew"), await collect(north, subject, "crew")];
@@ -57,7 +57,7 @@ export function coreCases(_: Setup, deployment: () => Deployment): void {
     expect(await east.request(subject, "", { timeout: WAIT_MILLIS }).catch(String)).toMatch(/no responders/);
   });
 
-  test("leaf nodes of two regions exchange messages, jobs and requests, and use a third one's stream", async () => {
+  test("leaf nodes of two regions exchange messages, queue messages and requests, and use a third one's stream", async () => {
     const [near, far] = await Promise.all(["east", "north"].map((region) => deployment().leafClient(region)));
     const west = await deployment().client("west");
     const subject = unique("edge");

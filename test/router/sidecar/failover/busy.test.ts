@@ -181,7 +181,7 @@ test("a hub whose snapshot took too long gets more time at the next login", () =
   expect(logInSlowly(scene, 11_000).hub.ended).toBe("Stale Connection");
 });
 
-test("a standby whose login was slow waits while the peer's login stalls the hub, but not for ever", () => {
+test("a standby whose login was slow waits a limited time while its peer's login stalls the hub", () => {
   const scene = logInSlowly(Scene.standby(), 6_000);
   scene.hub.answersPings = false;
   expect(scene.pass(20_000).hub.ended).toBeNull();

@@ -8,7 +8,7 @@ const FENCE = "two A/2(y)";
 const INTEREST = ["LS+ jobs q 1", "LS+ there"];
 
 describe("a server that starts", () => {
-  test("probes at the cluster for about a second before it forwards alone", () => {
+  test("probes the cluster for about a second before it forwards alone", () => {
     const scene = new Scene().pass(600);
     expect([scene.role, interestIn(scene.hub.received())]).toEqual(["candidate", []]);
     expect([scene.pass(500).role, interestIn(scene.hub.received())]).toEqual(["active", INTEREST]);
@@ -50,7 +50,7 @@ describe("a standby", () => {
       expect(peer.received().at(-1)).toBe(`-ERR 'Standby: "A/2" is active'`);
   });
 
-  test("takes over without a login when link and presence subscription are gone, with the interest as it is then", () => {
+  test("takes over with the current interest, and without a login, when link and presence are gone", () => {
     const scene = Scene.standby([presenceOf(), "old", "work g 2"]);
     scene.hub.send("LS- old", "LS+ new", `LS- ${presenceOf()}`);
     expect(scene.pass(500).role).toBe("standby");
@@ -95,7 +95,7 @@ describe("a standby", () => {
     expect([scene.pass(1_400).role, scene.pass(600).role]).toEqual(["standby", "active"]);
   });
 
-  test("rule 4: takes over in the end if each of its steps is late", () => {
+  test("rule 4: eventually takes over even if each of its steps is late", () => {
     const { server, pair } = Scene.standby();
     for (let i = 0; i < 40; i++) {
       server.now += 400;
