@@ -13,7 +13,7 @@ import { trafficOf } from "../monitoring/status/traffic/report.ts";
 import { changesRules, ruleTrialOf } from "../monitoring/status/traffic/rule-trial.ts";
 import type { SuperClusterMonitor } from "../monitoring/super-cluster/super-cluster.ts";
 import type { AnyCore } from "../server/any-core.ts";
-import type { LocalServerInfo } from "../tunnel/base/host.ts";
+import type { LocalServerInfo } from "../tunnel/base/core.ts";
 import type { LastGood } from "./last-good.ts";
 import type { Predecessors } from "./predecessors.ts";
 import { SecretWatch } from "./secrets/secret-watch.ts";

@@ -5,7 +5,7 @@ import { readFile } from "../config/load.ts";
 import { parseGatewayUrl } from "../connection/gateway/options.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { REGION_URL_MAX } from "../lib/limits.ts";
-import type { LocalServerInfo } from "../tunnel/base/host.ts";
+import type { LocalServerInfo } from "../tunnel/base/core.ts";
 import { replaceFile } from "./tunnel-host.ts";
 
 const HOST = /^[\w.:][\w.:%-]*$/;

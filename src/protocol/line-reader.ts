@@ -17,7 +17,7 @@ import type { Verb } from "./verbs.ts";
 const NO_NAME = new Uint8Array(0);
 
 /** The state that all of a server's readers share. */
-interface ReaderHost {
+interface ReaderCore {
   readonly frame: Frame;
   readonly arena: Arena;
   readonly accounts: NameTable;
@@ -39,15 +39,15 @@ export class LineReader extends Scanner {
   constructor(
     /** The protocol's verb table. */
     public verbs: readonly Verb[],
-    private readonly host: ReaderHost,
+    private readonly core: ReaderCore,
   ) {
-    super(host.frame, host.arena);
+    super(core.frame, core.arena);
   }
 
   /** Sets the connection's account. */
   bind(account: number): void {
     this.account = account;
-    this.#accountHash = hashStart(this.host.seed, account);
+    this.#accountHash = hashStart(this.core.seed, account);
   }
 
   /** Updates the frame's account and subject hash, after bind() has changed the account of a line that is
@@ -216,7 +216,7 @@ export class LineReader extends Scanner {
   /** @hot Switches to the account named in buf[from, to), or to 0 if that name is unknown. */
   #bindNamed(from: number, to: number): void {
     const { buf } = this;
-    const { accounts } = this.host;
+    const { accounts } = this.core;
     const name = this.#accountName;
     // Use the cached id only if the account table's `epoch` is unchanged. Otherwise the id may have been
     // given to another account.

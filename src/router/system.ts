@@ -53,7 +53,7 @@ const SERVICES = [
   { to: USER_INFO, as: "USER", what: "INFO" },
 ].map((each) => ({ ...each, local: bytesOf(each.to) }));
 
-interface SystemContext extends Pick<SessionCore, "accounts" | "generations" | "interest" | "now"> {
+interface SystemCore extends Pick<SessionCore, "accounts" | "generations" | "interest" | "now"> {
   readonly forwarder: Pick<Forwarder, "importRouter">;
 }
 
@@ -76,7 +76,7 @@ export class System implements SystemSubscriptions {
   readonly #loggingIn = new Map<Session, string>();
 
   constructor(
-    private readonly core: SystemContext,
+    private readonly core: SystemCore,
     /** The id of the system account, which never changes while the server runs. */
     readonly account: number,
   ) {}

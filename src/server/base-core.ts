@@ -14,7 +14,7 @@ import { NameTable } from "../lib/intern.ts";
 import { ACCOUNT_COUNT_MAX } from "../lib/limits.ts";
 import type { Random } from "../lib/random.ts";
 import { Frame } from "../protocol/frame.ts";
-import type { OpenSocket } from "../router/peers/context.ts";
+import type { OpenSocket } from "../router/peers/core.ts";
 import { BacklogBound } from "../wan/queueing/backlog-bound.ts";
 import { Backpressure } from "../wan/queueing/backpressure.ts";
 import { DirtyList, Egress } from "../wan/queueing/egress.ts";

@@ -8,11 +8,11 @@ import type { CredentialsStatus } from "../router/auth/credentials-problems.ts";
 import type { AccountsOptions } from "../router/auth/options.ts";
 import type { SharedClientOptions } from "../router/client/options.ts";
 import type { LeafOptions } from "../router/leaf/options.ts";
-import type { OperatorWorld } from "../router/operator/context.ts";
-import type { PeerWorld } from "../router/peers/context.ts";
+import type { OperatorWorld } from "../router/operator/core.ts";
+import type { PeerWorld } from "../router/peers/core.ts";
 import type { RouteOptions } from "../router/route/options.ts";
 import type { ImportOptions } from "../router/routing/imports/options.ts";
-import type { TunnelHost } from "../tunnel/base/host.ts";
+import type { TunnelingCore } from "../tunnel/base/core.ts";
 import type { TunnelOptions } from "../tunnel/base/options.ts";
 
 export interface CoreOptions {
@@ -66,10 +66,10 @@ export interface Environment extends PeerWorld, PasswordWorld, OperatorWorld {
   /** Flushes connections with at least `leastBytes` pending bytes in the middle of a turn. If it is absent,
    *  they are flushed at the end of the turn. */
   flushLarge?(leastBytes: number): void;
-  /** This function and the next three are only for a tunnel; see TunnelHost. */
+  /** This function and the next three are only for a tunnel; see TunnelingCore. */
   setAccepting?(port: number | "listen", isAccepting: boolean): void;
-  setLoopbackListener?: TunnelHost["world"]["setLoopbackListener"];
-  onServerInfo?: TunnelHost["world"]["onServerInfo"];
+  setLoopbackListener?: TunnelingCore["world"]["setLoopbackListener"];
+  onServerInfo?: TunnelingCore["world"]["onServerInfo"];
   busyMillis?(): number;
   /** It is absent if the process cannot be controlled by messages. */
   readonly control?: ServerCommands;

@@ -29,7 +29,7 @@ import type { LeafSession } from "../router/leaf/session.ts";
 import { Operator } from "../router/operator/operator.ts";
 import { Clients } from "../router/peers/clients.ts";
 import { ClosedReceivers } from "../router/peers/closed-receivers.ts";
-import type { PeerContext } from "../router/peers/context.ts";
+import type { PeerCore } from "../router/peers/core.ts";
 import { Gateways } from "../router/peers/gateways.ts";
 import { InterestCleanup } from "../router/peers/interest-cleanup.ts";
 import { LameDuck, type LameDuckTimes } from "../router/peers/lame-duck.ts";
@@ -40,7 +40,7 @@ import { FastPathMemory } from "../router/routing/fast-path/memory.ts";
 import { Forwarder } from "../router/routing/forward.ts";
 import { ImportTable } from "../router/routing/imports/import-table.ts";
 import { Propagator } from "../router/routing/propagate.ts";
-import type { RoutingHost } from "../router/routing/receivers/host.ts";
+import type { RoutingCore } from "../router/routing/receivers/core.ts";
 import { ReplyWindow } from "../router/routing/receivers/reply-window.ts";
 import { NONE } from "../router/routing/receivers/targets.ts";
 import { ClashWatch } from "../router/sidecar/clashes/clash-watch.ts";
@@ -50,7 +50,7 @@ import { Inspector } from "../router/sidecar/inspector/inspector.ts";
 import { System } from "../router/system.ts";
 import { BaseCore } from "./base-core.ts";
 import { attempt, deadlineOfSessions, tickSessions } from "./deadlines.ts";
-import { failoverHostOf } from "./failover-host.ts";
+import { failoverCoreOf } from "./failover-core.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 import type { RegionView } from "./region-view.ts";
 import { Readiness } from "./router-readiness.ts";
@@ -59,7 +59,7 @@ import { RouterRegions } from "./router-regions.ts";
 /** The empty set, returned for a kind of connection that is not configured. */
 const NO_SESSIONS: ReadonlySet<never> = Object.freeze(new Set<never>());
 
-export class Core extends BaseCore implements PeerContext, RoutingHost {
+export class Core extends BaseCore implements PeerCore, RoutingCore {
   // The store must be created first: only the first few WebAssembly memories of a process grow without being
   // copied.
   readonly store: InterestStore = new InterestStore(this.seed);
@@ -125,7 +125,7 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
     this.system = new System(this, this.users.system);
     this.gateways = options.gateway === null ? null : new Gateways(this, options.gateway);
     this.inspector = new Inspector(this);
-    this.failover = new Failover(failoverHostOf(this));
+    this.failover = new Failover(failoverCoreOf(this));
     this.pair = this.failover.pair;
     this.leafs = options.leaf === null ? null : new Leafs(this, options.leaf);
     this.routes = new Routes(this, options.route ?? null);

@@ -10,12 +10,12 @@ import { ClientSession } from "../router/client/session.ts";
 import { GatewayInbound } from "../router/gateway/inbound.ts";
 import { GatewayOutbound } from "../router/gateway/outbound.ts";
 import { LeafSession } from "../router/leaf/session.ts";
-import type { PeerContext } from "../router/peers/context.ts";
+import type { PeerCore } from "../router/peers/core.ts";
 import { AcceptedSession } from "../tunnel/sockets/accepted-session.ts";
 import { DialedSession } from "../tunnel/sockets/dialed-session.ts";
 import { readEvent, type TapEvent, writtenEvents } from "./tap-events.ts";
 
-type TapContext = Pick<PeerContext, "sessions" | "accounts" | "now">;
+type TapCore = Pick<PeerCore, "sessions" | "accounts" | "now">;
 
 /** The maximum number of connections in one tap. It is needed because many clients may have the same name. */
 const LINKS_MAX = 16;
@@ -60,13 +60,13 @@ export class Tap {
   #isOver = false;
 
   /** Starts a tap. Returns null if no connection matches, or all matching ones are already tapped. */
-  static open(core: TapContext, options: TapOptions, sink: TapSink): Tap | null {
+  static open(core: TapCore, options: TapOptions, sink: TapSink): Tap | null {
     const sessions = linksOf(core, options.link);
     return sessions.length === 0 ? null : new Tap(core, sessions, options, sink);
   }
 
   private constructor(
-    private readonly core: TapContext,
+    private readonly core: TapCore,
     sessions: readonly Session[],
     private readonly options: TapOptions,
     private readonly sink: TapSink,
@@ -155,7 +155,7 @@ export class Tap {
   }
 }
 
-function linksOf(core: TapContext, wanted: string): Session[] {
+function linksOf(core: TapCore, wanted: string): Session[] {
   const [, label, id] = /^(?:([cgl]id):)?(\d+)$/.exec(wanted) ?? [];
   const open = [...core.sessions.values()].filter(
     ({ closing, isObserved }) => closing === null && !isObserved,
@@ -199,7 +199,7 @@ function nameOf(session: Session): string {
   return `${session.label}:${session.id}${way} ${ownName(session)}`.trimEnd();
 }
 
-function accountOf(core: TapContext, session: Session): string {
+function accountOf(core: TapCore, session: Session): string {
   const hasOwn = session instanceof ClientSession || session instanceof LeafSession;
   return hasOwn && session.account !== 0 ? core.accounts.text(session.account) : "";
 }

@@ -8,7 +8,7 @@ import type { Session } from "../connection/session/session.ts";
 import { Arena } from "../lib/arena.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { base62 } from "../lib/random.ts";
-import type { TunnelHost } from "../tunnel/base/host.ts";
+import type { TunnelingCore } from "../tunnel/base/core.ts";
 import { Tunnel } from "../tunnel/tunnel.ts";
 import { BaseCore } from "./base-core.ts";
 import { attempt, deadlineOfSessions, tickSessions } from "./deadlines.ts";
@@ -23,11 +23,11 @@ const KEY_CHARACTERS = 32;
  *  fault has ended. */
 const QUIET_MILLIS: Millis = 10_000;
 
-export class TunnelCore extends BaseCore implements TunnelHost {
+export class TunnelCore extends BaseCore implements TunnelingCore {
   readonly isTunnel = true;
   readonly arena: Arena;
   readonly replyKeys = new ReplyKeys(() => base62(this.random, KEY_CHARACTERS));
-  readonly logins: TunnelHost["logins"];
+  readonly logins: TunnelingCore["logins"];
   readonly tunnel: Tunnel;
   readonly regions: TunnelRegions;
   readonly readiness: TunnelReadiness;

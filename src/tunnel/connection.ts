@@ -400,7 +400,7 @@ export class TunnelConnection {
    *  too, unless the dialing tunnel can fail over. */
   closing(first: TunnelSession, reason: CloseReason): void {
     if (this.#closedAt !== NEVER) return;
-    const now = this.tunnel.host.now();
+    const now = this.tunnel.core.now();
     const { dialed } = this;
     if (this.ready && first.side === "cluster" && this.tunnel.serverProbe !== null)
       this.tunnel.cluster.probeSoon();
@@ -501,7 +501,7 @@ export class TunnelConnection {
 
   /** Called when either socket has been closed completely. The connection ends with the second one. */
   ended(session: TunnelSession, reason: CloseReason, now: Millis): void {
-    if (this.ready) this.tunnel.host.ended(session, reason, now);
+    if (this.ready) this.tunnel.core.ended(session, reason, now);
     else this.tunnel.forget(session);
     if (this.accepted.ended && this.dialed?.ended !== false) this.tunnel.ended(this, now);
   }

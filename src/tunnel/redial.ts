@@ -12,7 +12,7 @@ import { isSameSecret } from "../lib/digest.ts";
 import { REDIAL_MILLIS } from "../lib/limits.ts";
 import type { Connect } from "../protocol/connect.ts";
 import { type Fields, membersOf, TUNNEL_FIELD, text } from "../protocol/documents.ts";
-import type { TunnelContext } from "./base/host.ts";
+import type { TunnelContext } from "./base/core.ts";
 import type { AdmittedConnection } from "./connection.ts";
 import type { Destination } from "./dialing/destination.ts";
 import { Dial } from "./dialing/dial.ts";

@@ -4,7 +4,7 @@
 
 import { isSameSecret } from "../lib/digest.ts";
 import type { Fields } from "../protocol/documents.ts";
-import type { TunnelContext } from "./base/host.ts";
+import type { TunnelContext } from "./base/core.ts";
 import type { Destination } from "./dialing/destination.ts";
 import type { LocalRegion } from "./dialing/local-region.ts";
 import type { AcceptedSession, LoggedInSession } from "./sockets/accepted-session.ts";

@@ -17,7 +17,7 @@ import { printableName } from "../lib/printable.ts";
 import { number, text } from "../protocol/documents.ts";
 import type { Frame } from "../protocol/frame.ts";
 import { Op } from "../protocol/op.ts";
-import type { TunnelContext } from "./base/host.ts";
+import type { TunnelContext } from "./base/core.ts";
 import { hopUrls, type LoopbackHop } from "./base/loopback.ts";
 import type { Destination } from "./dialing/destination.ts";
 import { Dial } from "./dialing/dial.ts";
@@ -79,7 +79,7 @@ export class ServerProbe {
     private readonly tunnel: ProbeContext,
     private readonly hop: LoopbackHop,
   ) {
-    this.#askedAt = tunnel.host.now();
+    this.#askedAt = tunnel.core.now();
   }
 
   /** Called with the server ID in the first INFO of each socket. A new ID means that the server has

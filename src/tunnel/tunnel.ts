@@ -18,7 +18,7 @@ import { type Millis, NEVER } from "../lib/clock.ts";
 import { REGION_CONNECTIONS_MAX } from "../lib/limits.ts";
 import type { Egress } from "../wan/queueing/egress.ts";
 import { type Demand, RateShares } from "../wan/queueing/rate-shares.ts";
-import type { TunnelHost } from "./base/host.ts";
+import type { TunnelingCore } from "./base/core.ts";
 import { LoadMonitor } from "./base/load-monitor.ts";
 import { hopAddress } from "./base/loopback.ts";
 import type { TunnelOptions } from "./base/options.ts";
@@ -64,7 +64,7 @@ export class Tunnel {
   /** The unknown parts of INFO and CONNECT lines that the tunnel has dropped, each with the name of the
    *  socket on which it arrived. */
   readonly unknown: SeenNames = new SeenNames((part, peer) =>
-    this.host.world.log.warn(
+    this.core.world.log.warn(
       `${peer} - Not forwarding ${part}, which this version does not know (logged once)`,
     ),
   );
@@ -84,7 +84,7 @@ export class Tunnel {
   #wakesAt: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(
-    readonly host: TunnelHost,
+    readonly core: TunnelingCore,
     public options: TunnelOptions,
   ) {
     this.cluster = new Destination(this, options.identity.gateway, "cluster");
@@ -92,9 +92,9 @@ export class Tunnel {
     this.budgets = new RegionBudgets(
       () => this.options,
       () => this.#budgetUsers(),
-      host.refusals,
+      core.refusals,
     );
-    this.interestCache = new TunnelInterestCache(host);
+    this.interestCache = new TunnelInterestCache(core);
     this.serverProbe = options.hop && new ServerProbe(this, options.hop);
     this.#applyOptions();
   }
@@ -110,17 +110,17 @@ export class Tunnel {
     port: number,
     leadsTo?: string,
   ): Session {
-    const { host, options } = this;
+    const { core, options } = this;
     const isTunnelPort = leadsTo !== undefined;
     const region = isTunnelPort ? this.regions.get(leadsTo) : undefined;
-    const socket = host.connection({ remote, now, transport: { ...CLEAR, certificate } }, options.pendingMax);
+    const socket = core.connection({ remote, now, transport: { ...CLEAR, certificate } }, options.pendingMax);
     const direction = isTunnelPort ? "outbound" : "inbound";
     const connection = new TunnelConnection(this, direction, region ?? this.cluster, socket, port);
     this.pending.add(connection);
     this.#planTick(now);
     // A reload removed the region while the TLS handshake was in progress.
     if (isTunnelPort && region === undefined) connection.accepted.close("Configuration Changed");
-    return host.opened(connection.accepted);
+    return core.opened(connection.accepted);
   }
 
   /** Requests an early tick, because a new connection must dial before the next regular one. All new
@@ -129,7 +129,7 @@ export class Tunnel {
   #planTick(now: Millis): void {
     if (now < this.#wakesAt || this.pending.size > FLOOD_SOCKETS) return;
     this.#wakesAt = now + DIAL_DELAY_MILLIS;
-    this.host.world.wakeIn?.(DIAL_DELAY_MILLIS + 1);
+    this.core.world.wakeIn?.(DIAL_DELAY_MILLIS + 1);
   }
 
   /** Creates the session for a socket that a Dial has opened. `local` is the address of our end. */
@@ -138,13 +138,13 @@ export class Tunnel {
     const { name, side } = dial.destination;
     const link =
       side === "wan" && !dial.destination.isLocalRegion ? optionsOf(this.options.links, name) : undefined;
-    const socket = this.host.connection({ remote, now }, pendingMaxOf(this.options, name), link, true);
+    const socket = this.core.connection({ remote, now }, pendingMaxOf(this.options, name), link, true);
     if (socket.egress.queue !== null) socket.egress.queue.drops.gateway = name;
     const session = new DialedSession(socket, this, dial, local);
     this.#dialed.add(session);
     if (this.#isStarted) dial.opened(session);
     else session.close("Server Shutdown");
-    return this.host.opened(session);
+    return this.core.opened(session);
   }
 
   dialFailed(request: DialRequest, failure: DialFailure, now: Millis): void {
@@ -164,7 +164,7 @@ export class Tunnel {
   stop(): void {
     this.#isStarted = false;
     for (const destination of this.#destinations) destination.stop();
-    for (const connection of this.#all) connection.stop(this.host.now());
+    for (const connection of this.#all) connection.stop(this.core.now());
     for (const session of this.#dialed) if (session.connection === null) session.close("Server Shutdown");
   }
 
@@ -190,7 +190,7 @@ export class Tunnel {
    *  is idle. */
   tick(now: Millis): void {
     if (!this.#isStarted) return;
-    this.load.tick(now, this.host.world.busyMillis?.() ?? 0);
+    this.load.tick(now, this.core.world.busyMillis?.() ?? 0);
     this.cluster.tick(now);
     this.directory.tick(now);
     this.serverProbe?.tick(now);
@@ -219,13 +219,13 @@ export class Tunnel {
 
   /** Returns the bandwidth demand of each outbound connection to the region, for sharing `max_rate`. */
   demandsOf(region: string): Demand[] {
-    return this.#outputsTo(region).map((output) => this.rateShares.demandOf(output, this.host.now()));
+    return this.#outputsTo(region).map((output) => this.rateShares.demandOf(output, this.core.now()));
   }
 
   /** Whether any connection is close to its share of `max_rate`. */
   get isRateLimited(): boolean {
     const outputs = [...this.regions.keys()].flatMap((region) => this.#outputsTo(region));
-    return outputs.some((output) => this.rateShares.isLimited(output, this.host.now()));
+    return outputs.some((output) => this.rateShares.isLimited(output, this.core.now()));
   }
 
   get hasRules(): boolean {
@@ -263,18 +263,18 @@ export class Tunnel {
     this.#applyOptions();
     this.requests.closeAll();
     for (const connection of this.#all) this.#review(connection, before);
-    for (const region of this.regions.keys()) this.#divideRate(region, this.host.now());
+    for (const region of this.regions.keys()) this.#divideRate(region, this.core.now());
   }
 
   #applyOptions(): void {
-    const { host, options } = this;
+    const { core, options } = this;
     this.cluster.configure(options.clusterUrls);
     this.localRegion.configure(options.ownUrls);
     this.directory.configure();
     // Intern the configured accounts now, so that their rules apply even if a peer fills the name table.
     const listed = [options.rules.others, ...options.rules.remotes.values()].map((rules) => rules?.accounts);
     for (const name of [options.systemAccount, ...listed.flatMap((each) => [...(each?.keys() ?? [])])])
-      host.accounts.intern(name);
+      core.accounts.intern(name);
   }
 
   #review(connection: TunnelConnection, before: TunnelOptions): void {
@@ -288,12 +288,12 @@ export class Tunnel {
     }
     const [old, next] = [before, options].map(({ rules }) => configuredRules(rules, region));
     // Apply new rules to a closing connection too, because it still sends its waiting messages.
-    if (relay !== null && !isDeepStrictEqual(old, next) && !relay.reviewRules(this.host.now()))
+    if (relay !== null && !isDeepStrictEqual(old, next) && !relay.reviewRules(this.core.now()))
       accepted.close("Configuration Changed");
     const { login } = accepted;
     if (login === null || accepted.closing !== null) return;
     const { password } = before.logins.get(login.asked.gateway) ?? before;
-    this.host.logins.passwords.repeat(accepted, before.verifyAndMap ? null : password, (check) => {
+    this.core.logins.passwords.repeat(accepted, before.verifyAndMap ? null : password, (check) => {
       const refusal = refusalAt(this, connection, login, check);
       if (refusal === null || refusal === "waits") return;
       accepted.refuse(refusal.reason, `Closed after the reload: ${refusal.why}`, refusal.answer);
@@ -307,7 +307,7 @@ export class Tunnel {
   updateListener(region: Destination): void {
     const { name, side, outage } = region;
     const { ports, hop, identity } = this.options;
-    const { world } = this.host;
+    const { world } = this.core;
     if (side === "cluster") {
       // As without a tunnel, the gateway port is closed while its nats-server is down.
       if (hop !== null) world.setAccepting?.("listen", outage.attempts === 0);
@@ -376,7 +376,7 @@ export class Tunnel {
 
   /** Removes a closed session that never carried messages, without counting it in the statistics. */
   forget(session: Session): void {
-    this.host.sessions.delete(session.id);
+    this.core.sessions.delete(session.id);
     if (session instanceof DialedSession) this.#dialed.delete(session);
   }
 
@@ -392,7 +392,7 @@ export class Tunnel {
       const reason = `${closing}`;
       const why = lastError === "" ? reason : `${reason}: ${lastError}`;
       const text = `${accepted.name} - Gateway connection closed: ${why} - Remote: "${region}"`;
-      this.host.world.log.info(text, { ...accepted.fields, peer: region, reason });
+      this.core.world.log.info(text, { ...accepted.fields, peer: region, reason });
       this.regions.get(region)?.history.pushOver({ at: now, what: "closed", why });
       this.onEnded(connection, now);
     }

@@ -334,7 +334,7 @@ test("a frozen server that is being left gets no backlog either, once it is give
   const world = new Failing().connect();
   world.cause("freeze", 4_000);
   world.publish(1_500, 10_000);
-  world.remoteEnd.remoteEnd!.stop(world.near.tunnel.host.now());
+  world.remoteEnd.remoteEnd!.stop(world.near.tunnel.core.now());
   world.pass(500);
   expect(world.connection.failover!.state).toBe("Draining");
   world.dialer.send("-ERR 'Stale Connection'\r\n");

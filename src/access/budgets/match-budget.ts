@@ -17,7 +17,7 @@ export const Payer = {
   importer: (account: number): number => -1 - account,
 } as const;
 
-export interface MatchBudgetHost {
+export interface MatchBudgetCore {
   readonly refusals: Refusals;
   readonly accounts: { text(account: number): string };
   readonly options: { readonly matchCostMax: number };
@@ -44,7 +44,7 @@ export class MatchBudget {
    *  because `Shares` would let id 0 use the whole capacity. */
   readonly #owners = new Map<string | number, number>();
 
-  constructor(private readonly host: MatchBudgetHost) {}
+  constructor(private readonly core: MatchBudgetCore) {}
 
   /** Returns the estimated work of matching one message against all of the account's interest. */
   of(account: number): number {
@@ -61,7 +61,7 @@ export class MatchBudget {
     };
     const { shares, payers } = books;
     const charges = payers.get(payer) ?? this.#newCharges(payer);
-    shares.capacity = this.host.options.matchCostMax;
+    shares.capacity = this.core.options.matchCostMax;
     if (payer < Payer.Importers) {
       if (units > 0 && !hasImporterRoom(shares, charges, units)) return this.#refuse(account, charges);
     } else if (units < 0) shares.give(charges.owner, -units);
@@ -75,17 +75,17 @@ export class MatchBudget {
   }
 
   #newCharges(payer: number): Charges {
-    const region = this.host.outbounds.find(({ id }) => id === payer)?.region ?? null;
+    const region = this.core.outbounds.find(({ id }) => id === payer)?.region ?? null;
     const key = region ?? Math.min(Math.sign(payer), Payer.OwnRegion);
     if (!this.#owners.has(key)) this.#owners.set(key, this.#owners.size + 1);
     return { region, owner: this.#owners.get(key)!, units: 0 };
   }
 
   #refuse(account: number, { region }: Charges): false {
-    const { host } = this;
-    const name = host.hasAccount(account) ? host.accounts.text(account) : "";
+    const { core } = this;
+    const name = core.hasAccount(account) ? core.accounts.text(account) : "";
     const refusal = { region: region ?? "", account: name, what: "subscriptions", key: "max_match_cost" };
-    host.refusals.add(refusal, host.now());
+    core.refusals.add(refusal, core.now());
     return false;
   }
 }

@@ -29,7 +29,7 @@ export function denyWaiting(
   egress.sort(queue);
   queue.configure(queue.options, (buf, at) => {
     line.readInto(frame, buf, at);
-    frame.account = queue.host.accounts.find(buf, frame.accountFrom, frame.accountTo);
+    frame.account = queue.core.accounts.find(buf, frame.accountFrom, frame.accountTo);
     const change = changeOf(frame.account);
     const rule = change === undefined ? -1 : denyingRule(frame, change);
     if (rule < 0) return false;

@@ -191,7 +191,7 @@ export function trafficClassFields(sessions: readonly Session[], losses: Losses)
   const trafficClasses = queues.flatMap((queue) =>
     queue.trafficClasses.map((trafficClass) => ({
       trafficClass,
-      age: trafficClass.ageMillis(queue.host.now()),
+      age: trafficClass.ageMillis(queue.core.now()),
     })),
   );
   const dropped = [...losses.counts()].sort((a, b) => b.messages - a.messages).slice(0, DROPPED_MAX);

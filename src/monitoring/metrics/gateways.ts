@@ -172,7 +172,7 @@ export function scrapeTrafficClasses(
   for (const queue of open.flatMap(({ egress }) => egress.queue ?? [])) {
     for (const trafficClass of queue.trafficClasses) {
       const { bytes, millis } = waiting.get(trafficClass.options.name) ?? { bytes: 0, millis: 0 };
-      const longest = Math.max(millis, trafficClass.ageMillis(queue.host.now()));
+      const longest = Math.max(millis, trafficClass.ageMillis(queue.core.now()));
       waiting.set(trafficClass.options.name, { bytes: bytes + trafficClass.bytes, millis: longest });
     }
   }

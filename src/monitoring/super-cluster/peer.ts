@@ -73,7 +73,7 @@ export class SuperClusterPeer {
   }
 
   get #now(): Millis {
-    return this.tunnel.host.now();
+    return this.tunnel.core.now();
   }
 
   /** Sends a request. The promise resolves within `withinMillis`, and never rejects. `request` is called with
@@ -94,7 +94,7 @@ export class SuperClusterPeer {
       this.#open.delete(id);
       resolve(reply);
     };
-    const cancelTimer = after(this.tunnel.host.world.clock, withinMillis, () => {
+    const cancelTimer = after(this.tunnel.core.world.clock, withinMillis, () => {
       end({ failure: `it does not answer within ${Math.round(withinMillis / 1_000)} s`, isSilent: true });
       // If the network path has failed, this socket would stay silent long after the peer is back.
       if (this.#session !== null && this.#session.lastActivity < askedAt) this.#redial();

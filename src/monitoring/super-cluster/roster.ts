@@ -78,7 +78,7 @@ export class Roster {
 
   /** Our region's servers that have responded within FORGET_MILLIS. */
   get entries(): RosterEntry[] {
-    const now = this.tunnel.host.now();
+    const now = this.tunnel.core.now();
     return this.peersOf(this.tunnel.localRegion)
       .filter(({ aliveAt }) => now - aliveAt < FORGET_MILLIS)
       .map(({ address, name, aliveAt }) => ({ address, name, ageMs: Math.round(now - aliveAt) }));
@@ -147,7 +147,7 @@ export class Roster {
     };
     const members = (): Member<T>[] => {
       const self = isOwnRegion ? [{ region, name: own.name, address: own.address, response: own }] : [];
-      return distinct(destination, self, replies, this.tunnel.host.now());
+      return distinct(destination, self, replies, this.tunnel.core.now());
     };
     await askAll();
     await this.#search(destination, members, askOne);
@@ -165,7 +165,7 @@ export class Roster {
     // Take the URLs from `urls`, where an address that is also configured has its credentials.
     const addresses = new Set(destination.announced.map(urlKey));
     const announced = destination.urls.filter((url) => addresses.has(urlKey(url)));
-    const now = this.tunnel.host.now();
+    const now = this.tunnel.core.now();
     if (announced.length === 0 || now < (this.#searchedAt.get(destination) ?? 0)) return;
     for (let before = unseen(); before > 0; before = unseen()) {
       const length = Math.min(SHARED_DIALS * members().length, SHARED_DIALS_MAX);
@@ -188,7 +188,7 @@ export class Roster {
 
   #learn(destination: Destination, roster: readonly RosterEntry[]): void {
     const peers = this.peersOf(destination);
-    const now = this.tunnel.host.now();
+    const now = this.tunnel.core.now();
     for (const { address, name, ageMs } of roster) {
       const url = parseGatewayUrl(address);
       if (url === null || ageMs >= FORGET_MILLIS) continue;
@@ -206,7 +206,7 @@ export class Roster {
     const result = "response" in reply ? { ...reply, response: inquiry.read(reply.response) } : reply;
     if (!("failure" in result)) {
       peer.name = "response" in result ? result.response.name : result.plain.name;
-      if (!peer.isPlain) peer.aliveAt = this.tunnel.host.now();
+      if (!peer.isPlain) peer.aliveAt = this.tunnel.core.now();
     }
     return { region, name: peer.name || peer.address, address: peer.address, ...result };
   }
@@ -229,7 +229,7 @@ export class Roster {
     const own =
       destination === this.tunnel.localRegion ? new ResponseDecoder(Number.POSITIVE_INFINITY) : decoder;
     const direct = asking.then((outcome) => own.decode(outcome));
-    const isExpected = isExpectedAt(peer, this.tunnel.host.now());
+    const isExpected = isExpectedAt(peer, this.tunnel.core.now());
     if (!isExpected || (isRoutine && Number.isFinite(peer.respondedAt))) return direct;
     const late = this.#pause(withinMillis);
     const early = await Promise.race([direct, this.#pause(RELAY_AFTER_MILLIS + roundTripsMillis)]);
@@ -294,7 +294,7 @@ export class Roster {
   }
 
   #pause(millis: Millis): Promise<null> {
-    return new Promise((resolve) => after(this.tunnel.host.world.clock, millis, () => resolve(null)));
+    return new Promise((resolve) => after(this.tunnel.core.world.clock, millis, () => resolve(null)));
   }
 
   #roundTripMillis({ name }: Destination): Millis {

@@ -16,7 +16,7 @@ import { AccountConnections, type AccountMember, type Admission } from "./accoun
 import type { ConfiguredUsers, ConnectingPeer } from "./configured-users.ts";
 import { type AccountsOptions, boundsOf } from "./options.ts";
 
-interface LoginContext extends Pick<SessionCore, "accounts" | "stale"> {
+interface LoginCore extends Pick<SessionCore, "accounts" | "stale"> {
   readonly options: { readonly accounts: AccountsOptions };
   readonly users: ConfiguredUsers;
   readonly operator: { login(credentials: Credentials, from: AccountMember): LoginResult } | null;
@@ -29,7 +29,7 @@ export class Logins {
   readonly members: AccountConnections;
 
   constructor(
-    private readonly core: LoginContext,
+    private readonly core: LoginCore,
     world: PasswordWorld,
   ) {
     this.passwords = new PasswordChecks(world);

@@ -25,7 +25,7 @@ import { hostIn, ownNameOf, type ServerState } from "./server-state.ts";
 
 const UPDATE_MILLIS: Millis = 1_000;
 
-interface KnownServersContext {
+interface KnownServersCore {
   readonly options: {
     readonly client: { readonly serverId: string; readonly serverName: string; readonly host: string };
     readonly leaf: LeafOptions | null;
@@ -52,7 +52,7 @@ export class KnownServers {
   /** The accounts with which the absent edge servers were last compared. */
   #users: ConfiguredUsers | null = null;
 
-  constructor(private readonly core: KnownServersContext) {
+  constructor(private readonly core: KnownServersCore) {
     this.cluster = new ClusterServers(core);
     this.peers = new ConnectedPeers(core);
   }

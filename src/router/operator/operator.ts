@@ -17,7 +17,7 @@ import { FETCHES_MAX, WAITING_LOGINS_MAX } from "../../lib/limits.ts";
 import { type AccountMember, connectionTypeOf } from "../auth/account-connections.ts";
 import type { OperatorOptions } from "../auth/options.ts";
 import { trafficOf } from "./account-traffic.ts";
-import type { OperatorContext } from "./context.ts";
+import type { OperatorCore } from "./core.ts";
 import { type AccountFile, AccountResolver } from "./resolver.ts";
 import { SystemHubs, SystemPeers, serveResolverRequests } from "./resolver-peers.ts";
 
@@ -93,7 +93,7 @@ export class Operator {
   #bootstrapAt: Millis;
 
   constructor(
-    private readonly core: OperatorContext,
+    private readonly core: OperatorCore,
     { trust, preload, directory = null }: OperatorOptions,
   ) {
     const { clock, log, accountDisk = null } = core.world;
@@ -516,7 +516,7 @@ class AccountImports {
   readonly #logged = new Map<string, ReadonlySet<string>>();
 
   constructor(
-    private readonly core: OperatorContext,
+    private readonly core: OperatorCore,
     private readonly trust: Trust,
     private readonly claimsOf: (key: string) => AccountClaims | null,
     /** Called for an exporting account that is not known yet. */

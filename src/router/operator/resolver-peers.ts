@@ -7,7 +7,7 @@ import { base62, type Random } from "../../lib/random.ts";
 import type { LeafSession } from "../leaf/session.ts";
 import type { InternalMessage } from "../routing/receivers/system-subscriptions.ts";
 import type { System } from "../system.ts";
-import type { OperatorContext } from "./context.ts";
+import type { OperatorCore } from "./core.ts";
 import type { AccountResolver, ResolverPeers } from "./resolver.ts";
 
 type OnReply = (payload: Uint8Array) => void;
@@ -53,7 +53,7 @@ export class SystemPeers implements ResolverPeers {
 export class SystemHubs {
   readonly #known = new WeakSet<LeafSession>();
 
-  constructor(private readonly core: Pick<OperatorContext, "system" | "leafsOf">) {}
+  constructor(private readonly core: Pick<OperatorCore, "system" | "leafsOf">) {}
 
   /** Whether, since the last call, a connection has begun to receive all updates and to forward requests. */
   hasNew(): boolean {

@@ -10,10 +10,10 @@ import type { ClientOptions, SharedClientOptions } from "../client/options.ts";
 import { type ClientHost, ClientSession } from "../client/session.ts";
 import type { Subscription, SubscriptionTable } from "../client/subscriptions.ts";
 import type { Pair } from "../sidecar/failover/failover.ts";
-import type { OpenSocket, PeerContext } from "./context.ts";
+import type { OpenSocket, PeerCore } from "./core.ts";
 import type { Routes } from "./routes.ts";
 
-interface ClientsContext extends PeerContext, Pick<ClientHost, "subscriptions"> {
+interface ClientsCore extends PeerCore, Pick<ClientHost, "subscriptions"> {
   readonly options: { readonly client: SharedClientOptions };
   readonly users: Pick<ConfiguredUsers, "authRequired" | "asksSignatures">;
   readonly routes: Pick<Routes, "gossip">;
@@ -27,7 +27,7 @@ export class Clients implements ClientHost {
   #tcpOptions: ClientOptions;
   #webSocketOptions: ClientOptions;
 
-  constructor(private readonly core: ClientsContext) {
+  constructor(private readonly core: ClientsCore) {
     this.subscriptions = core.subscriptions;
     this.#tcpOptions = this.options(false);
     this.#webSocketOptions = this.options(true);

@@ -8,13 +8,13 @@ import { routeGossipLine, routeInfoLine, routeUrl } from "../../protocol/route-w
 import { parseRouteUrl } from "../route/options.ts";
 import type { RouteSession } from "../route/session.ts";
 import type { Routes } from "./routes.ts";
-import type { RoutesContext } from "./routes-context.ts";
+import type { RoutesCore } from "./routes-core.ts";
 
 export class ClusterGossip {
   #isLame = false;
 
   constructor(
-    private readonly core: Pick<RoutesContext, "clients" | "leafs" | "gateways">,
+    private readonly core: Pick<RoutesCore, "clients" | "leafs" | "gateways">,
     private readonly routes: Routes,
   ) {}
 

@@ -7,8 +7,8 @@ import type { Millis } from "../../lib/clock.ts";
 import { digest } from "../../lib/digest.ts";
 import type { LeafRemotes } from "../leaf/remotes.ts";
 import type { LeafSession } from "../leaf/session.ts";
-import type { RoutingHost } from "../routing/receivers/host.ts";
-import type { PeerContext } from "./context.ts";
+import type { RoutingCore } from "../routing/receivers/core.ts";
+import type { PeerCore } from "./core.ts";
 import type { Gateways } from "./gateways.ts";
 
 /** Interval between checks of the interest of other regions. */
@@ -31,9 +31,9 @@ function subjectOf(serverId: string, name: string): string {
   return `$SYS.ISTHMUS.LEAFNODE.${serverId}.${name}`;
 }
 
-interface DuplicatesContext
-  extends Pick<PeerContext, "accounts" | "store" | "interest" | "system" | "world">,
-    Pick<RoutingHost, "traffic"> {
+interface DuplicatesCore
+  extends Pick<PeerCore, "accounts" | "store" | "interest" | "system" | "world">,
+    Pick<RoutingCore, "traffic"> {
   readonly gateways: Pick<Gateways, "regions" | "outbounds"> | null;
 }
 
@@ -47,7 +47,7 @@ export class DuplicateLinks {
   #checkAt: Millis = 0;
 
   constructor(
-    private readonly core: DuplicatesContext,
+    private readonly core: DuplicatesCore,
     private readonly remotes: LeafRemotes,
     private readonly serverId: string,
   ) {}

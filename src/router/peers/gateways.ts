@@ -30,9 +30,9 @@ import type { LeafRemotes } from "../leaf/remotes.ts";
 import type { LeafSession } from "../leaf/session.ts";
 import type { RouteSession } from "../route/session.ts";
 import type { Forwarder } from "../routing/forward.ts";
-import { AccountIdentities, type IdentitiesContext } from "../sidecar/account-identities.ts";
+import { AccountIdentities, type IdentitiesCore } from "../sidecar/account-identities.ts";
 import type { Pair } from "../sidecar/failover/failover.ts";
-import type { OpenSocket, PeerContext } from "./context.ts";
+import type { OpenSocket, PeerCore } from "./core.ts";
 import { ReachedRegions } from "./reached-regions.ts";
 import { RegionStateLog, regionStates } from "./region-states.ts";
 import { closeOlderInbounds } from "./returning-peers.ts";
@@ -53,7 +53,7 @@ const OVER_LIMIT: GatewayRefusal = {
   why: "",
 };
 
-interface GatewaysContext extends PeerContext, IdentitiesContext {
+interface GatewaysCore extends PeerCore, IdentitiesCore {
   readonly forwarder: Forwarder;
   readonly routes: Pick<Routes, "ready" | "servers">;
   readonly leafs: {
@@ -85,7 +85,7 @@ export class Gateways implements InboundHost, OutboundHost {
   #info: (OwnInfo & { readonly options: GatewayOptions; readonly routes: unknown }) | null = null;
 
   constructor(
-    private readonly core: GatewaysContext,
+    private readonly core: GatewaysCore,
     public options: GatewayOptions,
   ) {
     this.startWriter = new CommandWriter(options.identity.gateway, 2);

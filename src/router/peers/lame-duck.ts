@@ -7,7 +7,7 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { below } from "../../lib/random.ts";
 import { ClientSession } from "../client/session.ts";
 import { LeafAccepted } from "../leaf/accepted.ts";
-import type { PeerWorld } from "./context.ts";
+import type { PeerWorld } from "./core.ts";
 
 /** Maximum time between two closes, so that closing a few connections does not take minutes. Source:
  *  lameDuckMode. */

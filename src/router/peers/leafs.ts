@@ -23,12 +23,12 @@ import type { LeafSession } from "../leaf/session.ts";
 import { LeafSolicited } from "../leaf/solicited.ts";
 import type { SolicitedLeafHost } from "../leaf/solicited-handshake.ts";
 import type { Operator } from "../operator/operator.ts";
-import type { RoutingHost } from "../routing/receivers/host.ts";
+import type { RoutingCore } from "../routing/receivers/core.ts";
 import { wrongAccount } from "../sidecar/cluster-account.ts";
 import type { Failover, Pair } from "../sidecar/failover/failover.ts";
 import { InspectSession } from "../sidecar/inspector/inspect-session.ts";
 import type { Inspector } from "../sidecar/inspector/inspector.ts";
-import type { OpenSocket, PeerContext } from "./context.ts";
+import type { OpenSocket, PeerCore } from "./core.ts";
 import { DuplicateLinks } from "./duplicate-links.ts";
 import type { Gateways } from "./gateways.ts";
 import { closeOlderLeafs, peerOf } from "./returning-peers.ts";
@@ -41,7 +41,7 @@ const LOOP_CHARACTERS = 22;
  *  take 2 MB for its compression. */
 const RESUMABLE_LEAFS_MAX = 500;
 
-interface LeafsContext extends PeerContext, Pick<RoutingHost, "traffic"> {
+interface LeafsCore extends PeerCore, Pick<RoutingCore, "traffic"> {
   readonly options: { readonly accounts: AccountsOptions; readonly client: { readonly serverId: string } };
   readonly routes: Pick<Routes, "ready">;
   readonly gateways: Pick<Gateways, "regions" | "identities" | "outbounds" | "leafJoined"> | null;
@@ -68,7 +68,7 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
   readonly #loopSubjects = new Map<number, Uint8Array>();
 
   constructor(
-    private readonly core: LeafsContext,
+    private readonly core: LeafsCore,
     public options: LeafOptions,
   ) {
     this.remotes = new LeafRemotes(core.world, options.remotes, core.pair !== null, (remote, then) => {
@@ -126,7 +126,7 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
   /** Returns the operator if this remote needs a valid JWT of its account. A sidecar leaves that to its
    *  cluster, because a standby can fetch no JWT, and must be logged in nevertheless. Source:
    *  account-updates.md §4. */
-  #operatorOf({ hub, inspect }: LeafRemoteOptions): LeafsContext["operator"] {
+  #operatorOf({ hub, inspect }: LeafRemoteOptions): LeafsCore["operator"] {
     const { pair, hasGateways, operator } = this.core;
     const isSidecar = pair !== null || (hasGateways && !hub);
     return isSidecar || inspect === true ? null : operator;

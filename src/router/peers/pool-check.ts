@@ -6,7 +6,7 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { dedicatedAccounts } from "../../protocol/route-documents.ts";
 import type { RouteSession } from "../route/session.ts";
-import type { RoutesContext } from "./routes-context.ts";
+import type { RoutesCore } from "./routes-core.ts";
 
 /** How long the rest of a pool may take to connect after its first connection. */
 const SETTLE_MILLIS: Millis = 5_000;
@@ -20,7 +20,7 @@ export class PoolCheck {
   #inbox: string | null = null;
 
   constructor(
-    private readonly core: Pick<RoutesContext, "options" | "system" | "accounts" | "ownAccounts" | "world">,
+    private readonly core: Pick<RoutesCore, "options" | "system" | "accounts" | "ownAccounts" | "world">,
     private readonly routes: { readonly ready: readonly RouteSession[] },
   ) {}
 

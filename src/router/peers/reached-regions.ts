@@ -12,7 +12,7 @@ import type { GatewayInbound } from "../gateway/inbound.ts";
 import type { GatewayOutbound } from "../gateway/outbound.ts";
 import type { GatewayRemotes } from "../gateway/remotes.ts";
 import type { RouteSession } from "../route/session.ts";
-import type { PeerContext } from "./context.ts";
+import type { PeerCore } from "./core.ts";
 import type { Routes } from "./routes.ts";
 
 /** Maximum number of regions in a presence subscription, which must fit into a control line. */
@@ -26,7 +26,7 @@ export interface GatewayState {
   readonly outbounds: readonly GatewayOutbound[];
 }
 
-interface ReachContext extends Pick<PeerContext, "accounts" | "replyKeys" | "filters" | "system"> {
+interface ReachCore extends Pick<PeerCore, "accounts" | "replyKeys" | "filters" | "system"> {
   readonly routes: Pick<Routes, "servers">;
 }
 
@@ -35,7 +35,7 @@ export class ReachedRegions {
   #forwarding: readonly GatewayOutbound[] = [];
 
   constructor(
-    private readonly core: ReachContext,
+    private readonly core: ReachCore,
     private readonly gateways: GatewayState,
   ) {}
 

@@ -22,7 +22,7 @@ import { GatewayInbound } from "../gateway/inbound.ts";
 import { GatewayOutbound } from "../gateway/outbound.ts";
 import type { GatewayRemote } from "../gateway/remotes.ts";
 import { withLogin } from "../gateway/trust.ts";
-import type { PeerContext } from "./context.ts";
+import type { PeerCore } from "./core.ts";
 import type { GatewayState } from "./reached-regions.ts";
 
 type AnyGateway = GatewayInbound | GatewayOutbound;
@@ -35,7 +35,7 @@ interface OptionsChange {
 /** Closes connections to removed regions, those whose login is now refused, and those that must reconnect.
  *  Flush the fast path's counters before calling this, because they refer to the old rules by index. */
 export function reviewGateways(
-  { sessions, logins }: Pick<PeerContext, "sessions" | "logins">,
+  { sessions, logins }: Pick<PeerCore, "sessions" | "logins">,
   gateways: GatewayState,
   before: GatewayOptions,
   now: Millis,

@@ -20,7 +20,7 @@ import { type RouteHost, RouteSession } from "../route/session.ts";
 import { addVolume, type RouteTable, type Volumes } from "../routing/receivers/targets.ts";
 import { ClusterGossip } from "./cluster-gossip.ts";
 import { PoolCheck } from "./pool-check.ts";
-import type { RoutesContext } from "./routes-context.ts";
+import type { RoutesCore } from "./routes-core.ts";
 
 export class Routes implements RouteHost, RouteTable {
   /** All route sessions, including closing ones, until they have ended. */
@@ -38,7 +38,7 @@ export class Routes implements RouteHost, RouteTable {
   readonly #sources = new Map<number, InterestSource>();
 
   constructor(
-    private readonly core: RoutesContext,
+    private readonly core: RoutesCore,
     /** The options of routes, or null if this server is alone in its cluster. */
     public options: RouteOptions | null,
   ) {

@@ -34,7 +34,7 @@ import type { FastPathMemory } from "./fast-path/memory.ts";
 import { ImportRouter } from "./import-router.ts";
 import { LeafRequestInfo } from "./imports/leaf-request-info.ts";
 import { reportUnbuiltSubject } from "./imports/unbuilt-subject.ts";
-import type { RoutingHost } from "./receivers/host.ts";
+import type { RoutingCore } from "./receivers/core.ts";
 import type { Origin } from "./receivers/origin.ts";
 import { isForAny } from "./receivers/queue-list.ts";
 import { othersWant, type ReplyDestination, ReplyRouter } from "./receivers/reply-router.ts";
@@ -49,7 +49,7 @@ const NOTHING = new Uint8Array(0);
 /** A connection to another server that sends messages. */
 type PeerSender = Exclude<Sender, ClientSession>;
 
-type ForwarderHost = RoutingHost & {
+type ForwarderCore = RoutingCore & {
   readonly system: TracePublisher;
   /** The fast path's WebAssembly memory. If it is null, the slow path forwards every message. */
   readonly fastPathMemory: FastPathMemory | null;
@@ -77,27 +77,27 @@ export class Forwarder {
   readonly #responseView = newView();
 
   constructor(
-    private readonly host: ForwarderHost,
+    private readonly core: ForwarderCore,
     cluster: string,
     serverId: string,
     cacheSlots: number,
   ) {
-    this.cache = new InterestCache(cacheSlots, host.generations);
-    this.#resolver = new Resolver(host);
-    this.#tracer = new Tracer(host);
-    this.#mapper = new SubjectMapper(host);
-    const { fastPathMemory, generations } = host;
+    this.cache = new InterestCache(cacheSlots, core.generations);
+    this.#resolver = new Resolver(core);
+    this.#tracer = new Tracer(core);
+    this.#mapper = new SubjectMapper(core);
+    const { fastPathMemory, generations } = core;
     // The slow path and the fast path share one random generator for choosing queue group members.
     this.delivery = new Deliverer(
-      new SeededRandom(host.random.uint32(), fastPathMemory?.randomState),
-      new MessageWriter(host),
-      host.clashes,
+      new SeededRandom(core.random.uint32(), fastPathMemory?.randomState),
+      new MessageWriter(core),
+      core.clashes,
     );
     this.fastPath =
-      fastPathMemory === null ? null : new FastPath(fastPathMemory, host, generations, this.#resolver);
-    this.importRouter = new ImportRouter(host, this, this.#resolver);
-    this.replyRouter = new ReplyRouter(host, cluster, serverId);
-    this.#border = new Border(this.replyRouter, host);
+      fastPathMemory === null ? null : new FastPath(fastPathMemory, core, generations, this.#resolver);
+    this.importRouter = new ImportRouter(core, this, this.#resolver);
+    this.replyRouter = new ReplyRouter(core, cluster, serverId);
+    this.#border = new Border(this.replyRouter, core);
   }
 
   /** Adds the fast path's counts to accounts and servers. Call it before counters are read. */
@@ -115,7 +115,7 @@ export class Forwarder {
 
   /** @hot */
   fromClient(from: ClientSession, now: Millis): void {
-    const frame = this.#mapper.apply(this.host.frame, from);
+    const frame = this.#mapper.apply(this.core.frame, from);
     if (from.refuses(frame)) return;
     if (frame.headerBytes > 0 && isTraced(frame)) this.#deliverTraced(from, Source.Local, frame, false, now);
     else this.#publish(from, frame, now);
@@ -123,9 +123,9 @@ export class Forwarder {
 
   /** @hot Source: gateway.md §7.3, §4.4, §4.5. */
   fromGateway(from: GatewayInbound, now: Millis): void {
-    const { frame } = this.host;
+    const { frame } = this.core;
     const { buf, account } = frame;
-    if (account === 0 || !this.host.hasAccount(account)) {
+    if (account === 0 || !this.core.hasAccount(account)) {
       // Allocates only for an unknown account.
       return from.refuseAccount(textOf(buf, frame.accountFrom, frame.accountTo));
     }
@@ -134,10 +134,10 @@ export class Forwarder {
     const entered = isAccepted ? this.#border.enter(frame, from, now) : null;
     const isDenied = entered === null || from.refusesNamed(entered);
     const crossing = isDenied ? Crossing.DeniedInbound : Crossing.Received;
-    this.host.meter?.count(crossing, from.gateway, account, frame, 1);
+    this.core.meter?.count(crossing, from.gateway, account, frame, 1);
     if (!isAccepted) from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
     if (isDenied) return;
-    if (this.host.clashes.dropsDelivery(entered, from)) return;
+    if (this.core.clashes.dropsDelivery(entered, from)) return;
     if (routingPrefixBytes(entered.buf, entered.subjectFrom, entered.subjectTo) > 0)
       return this.routeByPrefix(entered, Source.Gateway, null, now);
     // If a reply tag or routing prefix was removed from the subject, the sending region could not know the
@@ -148,7 +148,7 @@ export class Forwarder {
 
   /** @hot Source: leafnode.md §18. */
   fromLeaf(from: LeafSession, now: Millis): void {
-    const frame = this.#requestInfo.received(this.host.frame, from);
+    const frame = this.#requestInfo.received(this.core.frame, from);
     if (prefixBytesOf(frame) > 0) return this.routeByPrefix(frame, Source.Local, from, now);
     const mapped = this.#mapper.apply(frame, from);
     if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, mapped, now)) return;
@@ -158,8 +158,8 @@ export class Forwarder {
 
   /** @hot Source: route.md §4. */
   fromRoute(from: RouteSession, now: Millis): void {
-    const { frame } = this.host;
-    if (frame.account === 0 || !this.host.hasAccount(frame.account)) return;
+    const { frame } = this.core;
+    if (frame.account === 0 || !this.core.hasAccount(frame.account)) return;
     if (prefixBytesOf(frame) > 0) return this.routeByPrefix(frame, Source.Route, null, now);
     if (from.prefixed.count > 0 && this.#restorePrefixAndSend(from, frame, now)) return;
     this.#forward(from, Source.Route, frame, true, now);
@@ -217,10 +217,10 @@ export class Forwarder {
   ): number {
     const { forServers } = views;
     const leaf = from?.kind === Kind.Leaf ? from.id : 0;
-    if (frame.replyTo > frame.replyFrom) stripReply(views, frame, leaf, this.host, now);
+    if (frame.replyTo > frame.replyFrom) stripReply(views, frame, leaf, this.core, now);
     if (views.replyPath !== null) views.replyPath = this.replyRouter.guarded(views.replyPath);
     countOmitted(set, 1);
-    meterWithheld(this.host.meter, set, frame.account, frame);
+    meterWithheld(this.core.meter, set, frame.account, frame);
     const gateways =
       set.queues.length === 0 ? set.gateways : this.#resolver.gatewaysFor(frame, set, origin, listed);
     // Do not queue a request for disconnected links: it would arrive after the client has given up.
@@ -241,7 +241,7 @@ export class Forwarder {
   /** Delivers the message and records each target in its trace. */
   #deliverTraced(from: Sender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
     const usual = this.delivery;
-    this.#tracer.run(this.#mapper.hasMapped(frame) ? this.host.frame : frame, frame, from, now, (by) => {
+    this.#tracer.run(this.#mapper.hasMapped(frame) ? this.core.frame : frame, frame, from, now, (by) => {
       this.delivery = by ?? usual;
       try {
         if (from.kind === Kind.Client) this.#publish(from, frame, now);
@@ -332,7 +332,7 @@ export class Forwarder {
   #stripPrefixAndDeliver(frame: Frame, now: Millis): void {
     const { buf, account, subjectTo } = frame;
     const start = frame.subjectFrom + prefixBytesOf(frame);
-    const hash = hashBytes(hashStart(this.host.seed, account), buf, start, subjectTo);
+    const hash = hashBytes(hashStart(this.core.seed, account), buf, start, subjectTo);
     const set = this.lookup(account, Source.PrefixedResponse, hash, buf, start, subjectTo);
     const usual = this.delivery;
     if (frame.headerBytes > 0 && isTraced(frame)) this.delivery = this.#tracer.untraced();
@@ -360,8 +360,8 @@ export class Forwarder {
     if (subjectTo === subjectFrom) return this.#noReceivers;
     const known = this.cache.find(account, source, hash, buf, subjectFrom, subjectTo);
     const set = known ?? this.#resolver.resolve(account, source, buf, subjectFrom, subjectTo);
-    if (set.clash !== null) set.clash.usedAt = this.host.now();
-    const received = this.#mapper.isFixed(frame) ? this.host.frame : frame;
+    if (set.clash !== null) set.clash.usedAt = this.core.now();
+    const received = this.#mapper.isFixed(frame) ? this.core.frame : frame;
     if (this.fastPath?.offer(from, received, frame, set) !== true && known === undefined)
       this.cache.put(account, source, hash, buf, subjectFrom, subjectTo, set, set.weight);
     return set;
@@ -396,12 +396,12 @@ class SubjectMapper {
   /** True if the mapping that produced #frame always maps a subject to the same new subject. */
   #isFixed = false;
 
-  constructor(private readonly host: RoutingHost) {}
+  constructor(private readonly core: RoutingCore) {}
 
   /** @hot Returns the frame itself if no mapping applies. Otherwise it returns a copy with the mapped
    *  subject, which is valid until the next call. That subject is empty if the mapping drops the message. */
   apply(frame: Frame, from: Sender): Frame {
-    return this.host.traffic.hasMappings(frame.account) ? this.#mapped(frame, from) : frame;
+    return this.core.traffic.hasMappings(frame.account) ? this.#mapped(frame, from) : frame;
   }
 
   /** Reports whether the frame is the result of a mapping. */
@@ -423,14 +423,14 @@ class SubjectMapper {
 
   #mapped(frame: Frame, from: Sender): Frame {
     const { account, buf, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
-    const mapping = this.host.traffic.mappingOf(account, buf, subjectFrom, subjectTo);
+    const mapping = this.core.traffic.mappingOf(account, buf, subjectFrom, subjectTo);
     if (mapping === undefined) return frame;
     this.#isFixed = mapping.isFixed;
-    const picked = mapping.pick(buf, subjectFrom, subjectTo, this.host.random);
-    if (picked?.length === 0) reportUnbuiltSubject(this.host, account, from);
+    const picked = mapping.pick(buf, subjectFrom, subjectTo, this.core.random);
+    if (picked?.length === 0) reportUnbuiltSubject(this.core, account, from);
     const subject = picked ?? NOTHING;
     const reply = buf.subarray(replyFrom, replyTo);
-    return rewrite(this.#frame, frame, { account, subject, reply, header: null }, this.host.seed);
+    return rewrite(this.#frame, frame, { account, subject, reply, header: null }, this.core.seed);
   }
 }
 

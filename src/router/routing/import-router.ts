@@ -26,7 +26,7 @@ import {
 } from "./imports/request-info.ts";
 import { type ResponsePath, ServiceResponses } from "./imports/service-responses.ts";
 import { reportUnbuiltSubject } from "./imports/unbuilt-subject.ts";
-import type { RoutingHost } from "./receivers/host.ts";
+import type { RoutingCore } from "./receivers/core.ts";
 import { originBehindService } from "./receivers/origin.ts";
 import type { Resolver } from "./receivers/resolve.ts";
 import type { Sender } from "./receivers/sender.ts";
@@ -62,11 +62,11 @@ export class ImportRouter {
   readonly #own = new Frame();
 
   constructor(
-    private readonly host: RoutingHost,
+    private readonly core: RoutingCore,
     private readonly forwarder: Forwarder,
     private readonly resolver: Resolver,
   ) {
-    this.answers = new ServiceResponses(host);
+    this.answers = new ServiceResponses(core);
   }
 
   /** Passes the message to service imports and internal subscriptions, and returns how many receivers it
@@ -81,7 +81,7 @@ export class ImportRouter {
   ): number {
     if (this.forwarder.delivery.writer.traceOnly) return 0;
     const passage = this.#passages.at(-1);
-    for (const importer of targets.unbuiltStreams) reportUnbuiltSubject(this.host, importer, from);
+    for (const importer of targets.unbuiltStreams) reportUnbuiltSubject(this.core, importer, from);
     let reached = targets.answers ? this.#respond(frame, subjectFrom, from, now) : 0;
     // A request from a gateway or route has already passed the imports of the server where it was published.
     if ((from?.kind === Kind.Client || from?.kind === Kind.Leaf) && typeof passage !== "string") {
@@ -108,7 +108,7 @@ export class ImportRouter {
 
   /** Reports whether a message from this server would have any receiver besides internal subscriptions. */
   wants(account: number, subject: Uint8Array): boolean {
-    const hash = hashBytes(hashStart(this.host.seed, account), subject, 0, subject.length);
+    const hash = hashBytes(hashStart(this.core.seed, account), subject, 0, subject.length);
     const set = this.forwarder.lookup(account, Source.Local, hash, subject, 0, subject.length);
     const { plain, queues, leafs, routes, gateways, imports } = set;
     const servers = leafs.length + routes.length + gateways.length;
@@ -130,19 +130,19 @@ export class ImportRouter {
       return 0;
     }
     if (unmapped === null) {
-      reportUnbuiltSubject(this.host, service.importer, from);
+      reportUnbuiltSubject(this.core, service.importer, from);
       return 0;
     }
-    const { traffic, random } = this.host;
+    const { traffic, random } = this.core;
     const mapping = traffic.mappingOf(service.exporter, unmapped, 0, unmapped.length);
     const subject = mapping === undefined ? unmapped : mapping.pick(unmapped, 0, unmapped.length, random);
     if (subject?.length === 0) {
-      reportUnbuiltSubject(this.host, service.exporter, from);
+      reportUnbuiltSubject(this.core, service.exporter, from);
       return 0;
     }
     const first = previous?.first ?? frame;
-    if (subject === null || isJetStreamCallOnBehalf(subject, this.host.frame, first, from)) return 0;
-    const info = requestInfoFor({ frame, from, service, subject, previous }, this.host);
+    if (subject === null || isJetStreamCallOnBehalf(subject, this.core.frame, first, from)) return 0;
+    const info = requestInfoFor({ frame, from, service, subject, previous }, this.core);
     return this.#cross(frame, service, subject, { service, info, first }, from, now);
   }
 
@@ -218,7 +218,7 @@ export class ImportRouter {
   #rewrite(from: Frame, changed: Rewritten): Frame {
     const depth = this.#passages.length;
     this.#frames[depth] ??= new Frame();
-    return rewrite(this.#frames[depth], from, changed, this.host.seed);
+    return rewrite(this.#frames[depth], from, changed, this.core.seed);
   }
 }
 

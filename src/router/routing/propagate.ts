@@ -13,7 +13,7 @@ import { type Holders, hasHolder, interestForLeaf, RECEIVERS } from "../inter-se
 import type { LeafSession } from "../leaf/session.ts";
 import type { RouteSession } from "../route/session.ts";
 import { IMPORTERS, SHADOWED } from "./imports/shadows.ts";
-import type { RoutingHost } from "./receivers/host.ts";
+import type { RoutingCore } from "./receivers/core.ts";
 import { affectsAccount } from "./receivers/shared-sets.ts";
 import { holderOf, SubscriberCount } from "./subscriber-count.ts";
 
@@ -33,28 +33,28 @@ export class Propagator implements SharedInterest {
   readonly #copyCounts = new Map<string, number>();
   readonly matchBudget: MatchBudget;
 
-  constructor(private readonly host: RoutingHost) {
-    this.#subscribers = new SubscriberCount(host);
-    this.matchBudget = new MatchBudget(host);
-    host.store.onCharge = (account, payer, units) => this.matchBudget.charge(account, payer, units);
+  constructor(private readonly core: RoutingCore) {
+    this.#subscribers = new SubscriberCount(core);
+    this.matchBudget = new MatchBudget(core);
+    core.store.onCharge = (account, payer, units) => this.matchBudget.charge(account, payer, units);
   }
 
   add(interest: Interest): number {
-    return isTooLong(interest) ? 0 : this.#admit(this.host.store.add(interest), interest);
+    return isTooLong(interest) ? 0 : this.#admit(this.core.store.add(interest), interest);
   }
 
   addOnce(interest: Interest): number {
-    const row = isTooLong(interest) ? 0 : this.host.store.addOnce(interest);
+    const row = isTooLong(interest) ? 0 : this.core.store.addOnce(interest);
     return row === 0 ? 0 : this.#admit(row, interest);
   }
 
   /** Charges for the matching work that a new row adds, advertises the row and returns it. If the account's
    *  budget for that work refuses the row, removes it and returns 0. */
   #admit(row: number, interest: Interest): number {
-    const { store } = this.host;
+    const { store } = this.core;
     const group = store.rowGroup(row);
     const node = store.groupNode(group);
-    const queueBytes = this.host.queues.length(interest.queue);
+    const queueBytes = this.core.queues.length(interest.queue);
     const importer = this.#countCopy(row, group, node, 1);
     const payer = this.#payerOf(row, group, node);
     if (importer === null || store.charge(node, importer, queueBytes)) {
@@ -73,7 +73,7 @@ export class Propagator implements SharedInterest {
    *  nothing. Every row of a remote region is charged to that region, so that no region pays for another.
    *  Other equal subscriptions are charged only once, however many there are. */
   #payerOf(row: number, group: number, node: number): number | null {
-    const { store } = this.host;
+    const { store } = this.core;
     if (store.groupQueue(group) === 0 && !store.nodeWild(node)) return null;
     const holder = store.groupClass(group);
     if (holder === InterestKind.Gateway) return store.rowOwner(row);
@@ -84,7 +84,7 @@ export class Propagator implements SharedInterest {
   /** Counts a shadow row that was just added (`change` is 1) or is about to be removed (-1). Returns its
    *  importer as a payer if it has a cost and is that importer's only row in the group, or else null. */
   #countCopy(row: number, group: number, node: number, change: 1 | -1): number | null {
-    const { store, traffic } = this.host;
+    const { store, traffic } = this.core;
     if (store.groupQueue(group) === 0 && !store.nodeWild(node)) return null;
     if (!hasHolder(IMPORTERS, store.groupClass(group))) return null;
     const payer = Payer.importer(traffic.shadows.importerOf(store.rowTag(row)));
@@ -96,7 +96,7 @@ export class Propagator implements SharedInterest {
   }
 
   receiveInterest(owner: number, room: number): number {
-    const { batchReader } = this.host.store;
+    const { batchReader } = this.core.store;
     return this.#isRegionsInterestSent(batchReader.account)
       ? 0
       : batchReader.receiveInterest(InterestKind.Gateway, owner, room);
@@ -105,15 +105,15 @@ export class Propagator implements SharedInterest {
   /** Reports whether the interest of regions must be passed on in this account. Only leaf nodes receive that
    *  interest, so an account without leaf nodes just stores it. */
   #isRegionsInterestSent(account: number): boolean {
-    return this.host.leafsOf(account).size > 0;
+    return this.core.leafsOf(account).size > 0;
   }
 
   #added(row: number, group: number, interest: Interest): void {
     const { account, buf, from, to, queue, holder, owner, weight } = interest;
-    const { store } = this.host;
-    if (queue !== 0) this.host.queues.hold(queue);
+    const { store } = this.core;
+    if (queue !== 0) this.core.queues.hold(queue);
     this.#invalidate(account, group, buf, from, to);
-    this.host.clashes.interestAdded(account, row, buf, from, to);
+    this.core.clashes.interestAdded(account, row, buf, from, to);
     if (holder === InterestKind.Gateway && !this.#isRegionsInterestSent(account)) return;
     if (this.#isAlone(group, account, holder)) this.#sendToGateways(true, account, buf, from, to, queue);
     // Peers need no update if a client adds a plain subscription to a pattern that already has one.
@@ -122,19 +122,19 @@ export class Propagator implements SharedInterest {
       this.#changed(group, holder, owner, weight, false);
     }
     if (!hasHolder(SHADOWED, holder)) return;
-    const { traffic } = this.host;
+    const { traffic } = this.core;
     const streams = traffic.streamsOf(account);
     if (streams !== undefined) traffic.shadows.added(row, streams, interest);
   }
 
   remove(row: number, isSilent = false): void {
-    const { store } = this.host;
+    const { store } = this.core;
     const group = store.rowGroup(row);
     const holder = store.groupClass(group) as InterestKind;
     const node = store.groupNode(group);
     const account = store.nodeAccount(node);
     const queue = store.groupQueue(group);
-    this.host.traffic.shadows.removed(account, row, isSilent);
+    this.core.traffic.shadows.removed(account, row, isSilent);
     this.#copy(node);
     this.#invalidate(account, group, this.#pattern, 0, this.#length);
     if (this.#isAlone(group, account, holder)) {
@@ -146,16 +146,16 @@ export class Propagator implements SharedInterest {
       this.#changed(group, holder, store.rowOwner(row), -store.rowWeight(row), true);
     }
     const importer = this.#countCopy(row, group, node, -1);
-    if (importer !== null) store.refund(node, importer, this.host.queues.length(queue));
+    if (importer !== null) store.refund(node, importer, this.core.queues.length(queue));
     const payer = this.#payerOf(row, group, node);
-    if (payer !== null) store.refund(node, payer, this.host.queues.length(queue));
+    if (payer !== null) store.refund(node, payer, this.core.queues.length(queue));
     store.remove(row);
-    if (queue !== 0) this.host.queues.release(queue);
+    if (queue !== 0) this.core.queues.release(queue);
   }
 
   /** Invalidates the cached results that the group's pattern, buf[from, to), may affect. */
   #invalidate(account: number, group: number, buf: Uint8Array, from: number, to: number): void {
-    const { store, generations, seed } = this.host;
+    const { store, generations, seed } = this.core;
     if (affectsAccount(store, group, buf, from, to)) return generations.bump(account);
     const hash = hashBytes(hashStart(seed, account), buf, from, to);
     generations.bumpSubject(generations.counterOf(account, hash, buf, from, to));
@@ -164,24 +164,24 @@ export class Propagator implements SharedInterest {
   /** True if the pattern has exactly one subscription, and only gateways receive its interest. Subscribers
    *  then need not be counted. On a server without routes and leaf nodes, this is the most common case. */
   #isAlone(group: number, account: number, holder: InterestKind): boolean {
-    const { store } = this.host;
+    const { store } = this.core;
     return (
       hasHolder(RECEIVERS.region.interest, holder) &&
       store.groupCount(group) === 1 &&
       store.nextGroup(group) === 0 &&
       store.nodeFirstGroup(store.groupNode(group)) === group &&
-      this.host.routes.ready.length === 0 &&
-      this.host.leafsOf(account).size === 0
+      this.core.routes.ready.length === 0 &&
+      this.core.leafsOf(account).size === 0
     );
   }
 
   changeWeight(row: number, weight: number): void {
-    const { store } = this.host;
+    const { store } = this.core;
     const before = store.rowWeight(row);
     if (before === weight) return;
     const group = store.rowGroup(row);
     store.setRowWeight(row, weight);
-    this.host.traffic.shadows.weightChanged(row, weight);
+    this.core.traffic.shadows.weightChanged(row, weight);
     const node = store.groupNode(group);
     this.#copy(node);
     this.#invalidate(store.nodeAccount(node), group, this.#pattern, 0, this.#length);
@@ -221,11 +221,11 @@ export class Propagator implements SharedInterest {
   /** Sends a change of one row's weight to the peers that get its interest. Call #copy() first. `leaving`
    *  means that the row is being removed, but is still in the store. */
   #changed(group: number, kind: InterestKind, owner: number, change: number, leaving: boolean): void {
-    const { store } = this.host;
+    const { store } = this.core;
     const subscribers = this.#subscribers;
     const isForRegions = hasHolder(RECEIVERS.region.interest, kind);
     const isForRoutes = hasHolder(RECEIVERS.route.interest, kind);
-    if (!isForRegions && !isForRoutes && this.host.leafsOf(this.#account).size === 0) return;
+    if (!isForRegions && !isForRoutes && this.core.leafsOf(this.#account).size === 0) return;
     const queue = store.groupQueue(group);
     subscribers.count(store.groupNode(group), queue, this.#isLoopSubject);
     if (leaving) subscribers.leaveOut(kind, owner, -change);
@@ -247,11 +247,11 @@ export class Propagator implements SharedInterest {
     queue: number,
   ): void {
     if (hasRoutingPrefix(buf, from, to)) return;
-    for (const session of this.host.inbounds) session.interestChanged(added, account, buf, from, to, queue);
+    for (const session of this.core.inbounds) session.interestChanged(added, account, buf, from, to, queue);
   }
 
   #sendToRoutes(queue: number, origin: string, change: number): void {
-    for (const session of this.host.routes.ready) {
+    for (const session of this.core.routes.ready) {
       const cluster = origin === "" ? null : session.originFor(origin);
       const weight = this.#subscribers.weightsForRoute(session).get(cluster) ?? 0;
       const didExist = weight - change > 0;
@@ -261,7 +261,7 @@ export class Propagator implements SharedInterest {
   }
 
   #sendToLeafs(queue: number, holder: number, origin: string, change: number): void {
-    for (const session of this.host.leafsFor(this.#account, holder)) {
+    for (const session of this.core.leafsFor(this.#account, holder)) {
       const holders = this.#holdersForLeaf(session);
       if (!hasHolder(holders, holder) || origin === session.originKey) continue;
       const weight = this.#subscribers.sumForLeaf(holders, session.originKey);
@@ -277,11 +277,11 @@ export class Propagator implements SharedInterest {
   /** True if the current pattern is for replies with a routing prefix. Leaf nodes get such interest
    *  separately, so it is not passed on here. */
   #isRoutedReply(): boolean {
-    return this.host.hasGateways && hasRoutingPrefix(this.#pattern, 0, this.#length);
+    return this.core.hasGateways && hasRoutingPrefix(this.#pattern, 0, this.#length);
   }
 
   #copy(node: number): void {
-    const { store } = this.host;
+    const { store } = this.core;
     this.#account = store.nodeAccount(node);
     this.#length = store.subjectLength(node);
     if (this.#pattern.length < this.#length) this.#pattern = new Uint8Array(this.#length * 2);

@@ -6,7 +6,7 @@ import { InterestKind } from "../../connection/session/kind.ts";
 import { NEVER } from "../../lib/clock.ts";
 import { COLUMNS, type Holders, hasHolder, RECEIVERS, ROUTED_LEAF } from "../inter-server/receivers.ts";
 import type { RouteSession } from "../route/session.ts";
-import type { RoutingHost } from "./receivers/host.ts";
+import type { RoutingCore } from "./receivers/core.ts";
 
 const STORED = Object.values(InterestKind);
 
@@ -42,12 +42,12 @@ export class SubscriberCount {
   /** The id of the subscriber that is being removed and must not be counted, or 0 if there is none. */
   #leaving = 0;
 
-  constructor(private readonly host: RoutingHost) {}
+  constructor(private readonly core: RoutingCore) {}
 
   /** Counts the subscribers of a node of the store, replacing the previous count. `queue` is 0 for plain
    *  subscriptions. The sums are valid until the store changes. */
   count(node: number, queue: number, isLoopSubject: boolean): void {
-    const { store } = this.host;
+    const { store } = this.core;
     this.#node = node;
     this.#queue = queue;
     this.#isLoopSubject = isLoopSubject;
@@ -92,7 +92,7 @@ export class SubscriberCount {
   }
 
   #countOrigins(holder: number): Map<string, number> {
-    const { store, routes } = this.host;
+    const { store, routes } = this.core;
     const kind = holder === ROUTED_LEAF ? InterestKind.Route : (holder as InterestKind);
     const group = store.groupOf(this.#node, this.#queue, kind);
     const origins = new Map<string, number>();
@@ -109,8 +109,8 @@ export class SubscriberCount {
 
   /** Returns the cluster of the leaf nodes that own a row, or "" for other owners. */
   originOf(kind: InterestKind, owner: number): string {
-    if (kind === InterestKind.Route) return this.host.routes.source(owner)?.origin ?? "";
-    return hasHolder(WITH_ORIGIN, kind) ? (this.host.leaf(owner)?.originKey ?? "") : "";
+    if (kind === InterestKind.Route) return this.core.routes.source(owner)?.origin ?? "";
+    return hasHolder(WITH_ORIGIN, kind) ? (this.core.leaf(owner)?.originKey ?? "") : "";
   }
 
   /** Like originOf(), but a leaf node's queue member in an importing account counts as a leaf node too, so
@@ -121,7 +121,7 @@ export class SubscriberCount {
   }
 
   #isImportingLeaf(kind: InterestKind, owner: number): boolean {
-    return kind === InterestKind.Import && this.#queue !== 0 && this.host.leaf(owner) !== undefined;
+    return kind === InterestKind.Import && this.#queue !== 0 && this.core.leaf(owner) !== undefined;
   }
 
   sum(holders: Holders): number {
@@ -163,7 +163,7 @@ export class SubscriberCount {
   #isReflected(owner: number): boolean {
     return (
       this.#isLoopSubject &&
-      this.host.outbounds.some(({ id, disconnectedAt }) => id === owner && disconnectedAt !== NEVER)
+      this.core.outbounds.some(({ id, disconnectedAt }) => id === owner && disconnectedAt !== NEVER)
     );
   }
 }

@@ -30,7 +30,7 @@ import { forwardsAsSpoke, loginOf } from "./cluster-account.ts";
 /** Rules that allow nothing. They apply to an account until its identities agree. */
 const UNCONFIRMED = new SubjectRules([], "account identity");
 
-export interface IdentitiesContext extends Pick<SessionCore, "accounts" | "ownAccounts" | "hasAccount"> {
+export interface IdentitiesCore extends Pick<SessionCore, "accounts" | "ownAccounts" | "hasAccount"> {
   readonly options: { readonly leaf: { readonly remotes: readonly LeafRemoteOptions[] } | null };
   readonly leafs: { readonly remotes: { readonly all: readonly LeafRemote[] } } | null;
 }
@@ -66,7 +66,7 @@ export class AccountIdentities {
   readonly #peerIdentities = new Map<string, Statement>();
 
   constructor(
-    private readonly core: IdentitiesContext,
+    private readonly core: IdentitiesCore,
     private readonly gateways: GatewayConnections,
   ) {
     this.reconfigure();

@@ -29,7 +29,7 @@ export class Directory {
 
   constructor(private readonly tunnel: DirectoryContext) {
     this.unlisted = new SeenNames((name) =>
-      tunnel.host.world.log.warn(`Region "${name}" has no entry in gateway.gateways, and is not connected`),
+      tunnel.core.world.log.warn(`Region "${name}" has no entry in gateway.gateways, and is not connected`),
     );
   }
 
@@ -70,7 +70,7 @@ export class Directory {
     const learned = [...all.values()].filter(({ isConfigured }) => !isConfigured).length;
     if (!isPlain || learned >= IMPLICIT_REMOTE_MAX) return this.unlisted.note(name, "", now);
     all.set(name, region);
-    tunnel.host.world.log.info(`Discovered gateway "${name}"`);
+    tunnel.core.world.log.info(`Discovered gateway "${name}"`);
     tunnel.updateListener(region);
   }
 

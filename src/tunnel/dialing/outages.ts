@@ -44,7 +44,7 @@ export function outageAt(destination: Destination): RemoteOutage | null {
 /** Returns the destination's last refusal of a login. Returns null if that was more than REFUSAL_MILLIS ago,
  *  or if a login has been accepted since. */
 export function recentRefusal({ refusal, tunnel }: Destination): RemoteOutage | null {
-  return refusal !== null && tunnel.host.now() - refusal.lastAt < REFUSAL_MILLIS ? refusal : null;
+  return refusal !== null && tunnel.core.now() - refusal.lastAt < REFUSAL_MILLIS ? refusal : null;
 }
 
 export const UNUSED = {
@@ -56,7 +56,7 @@ export const UNUSED = {
  *  server is not blamed while it is waiting for the region's INFO. */
 function disuse(region: Destination): RemoteOutage | null {
   const { unusedSince: since, tunnel } = region;
-  if (tunnel.host.now() - since < REFUSAL_MILLIS) return null;
+  if (tunnel.core.now() - since < REFUSAL_MILLIS) return null;
   if (![...tunnel.pending].some(({ destination }) => destination === region)) return { ...UNUSED, since };
   return { reason: "Stale Connection", why: "no INFO has arrived on the new connection", since };
 }

@@ -6,7 +6,7 @@ import { InterestStore } from "../../interest/store.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { NameTable } from "../../lib/intern.ts";
 import { QUEUE_COUNT_MAX } from "../../lib/limits.ts";
-import type { TunnelHost } from "../base/host.ts";
+import type { TunnelingCore } from "../base/core.ts";
 import type { AdvertisedInterest } from "./advertised-interest.ts";
 
 /** The limits of one slice of a long task, in steps and in time. Most steps take a microsecond, but matching
@@ -28,12 +28,12 @@ export class TunnelInterestCache {
   #store: InterestStore | null = null;
   readonly #tasks = new Set<Iterator<void>>();
 
-  constructor(private readonly host: TunnelHost) {
-    this.queues = new NameTable(host.seed, QUEUE_COUNT_MAX);
+  constructor(private readonly core: TunnelingCore) {
+    this.queues = new NameTable(core.seed, QUEUE_COUNT_MAX);
   }
 
   get store(): InterestStore {
-    this.#store ??= new InterestStore(this.host.seed);
+    this.#store ??= new InterestStore(this.core.seed);
     return this.#store;
   }
 
@@ -75,7 +75,7 @@ export class TunnelInterestCache {
    *  groups until that tick. */
   healthChanged(): void {
     this.haveGroupsChanged = true;
-    this.host.world.wakeIn?.(1);
+    this.core.world.wakeIn?.(1);
   }
 
   /** Runs a task in slices: the first one at once, and the rest in later ticks. The task must yield after
@@ -92,9 +92,9 @@ export class TunnelInterestCache {
   }
 
   #runSlice(task: Iterator<void>): void {
-    const endsAt = this.host.now() + SLICE_MILLIS;
-    for (let i = 0; i < SLICE_STEPS && this.host.now() < endsAt; i++)
+    const endsAt = this.core.now() + SLICE_MILLIS;
+    for (let i = 0; i < SLICE_STEPS && this.core.now() < endsAt; i++)
       if (task.next().done) return void this.#tasks.delete(task);
-    this.host.world.wakeIn?.(1);
+    this.core.world.wakeIn?.(1);
   }
 }

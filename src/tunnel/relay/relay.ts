@@ -12,7 +12,7 @@ import { Count } from "../../lib/counters.ts";
 import { commandAccount, type Fields, flag, gatewayInfo } from "../../protocol/documents.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
-import type { TunnelContext, TunnelHost } from "../base/host.ts";
+import type { TunnelContext, TunnelingCore } from "../base/core.ts";
 import type { TunnelConnection } from "../connection.ts";
 import type { Directory } from "../dialing/directory.ts";
 import { addressesTowards, hasAddresses } from "../lines/addresses.ts";
@@ -46,7 +46,7 @@ export class Relay {
   /** The PINGs that are sent to the accepting nats-server, and those that are sent to the dialing one. */
   readonly toAcceptor: Pings;
   readonly toDialer: Pings;
-  readonly #host: TunnelHost;
+  readonly #core: TunnelingCore;
   readonly #tables: Charge;
   /** The ID of the account whose messages are observed: the system account on an outbound connection, and -1
    *  on an inbound one. */
@@ -59,10 +59,10 @@ export class Relay {
     private readonly dialed: GreetedSession,
     readonly budget: RegionBudget,
   ) {
-    const { host, interestCache, options } = connection.tunnel;
-    this.#host = host;
+    const { core, interestCache, options } = connection.tunnel;
+    this.#core = core;
     const isOutbound = connection.direction === "outbound";
-    this.#observed = isOutbound ? host.accounts.idOf(options.systemAccount) : -1;
+    this.#observed = isOutbound ? core.accounts.idOf(options.systemAccount) : -1;
     this.#crossings = CROSSINGS[connection.isDirect ? "direct" : connection.direction];
     // The messages come from the accepted socket's server, so a warning about them names that server.
     const { queue } = dialed.egress;
@@ -72,14 +72,14 @@ export class Relay {
     this.#tables = new Charge(budget.tables);
     this.toAcceptor = new Pings(accepted, dialed);
     this.toDialer = new Pings(dialed, accepted);
-    const scope = { region: connection.region, budget, dialer: accepted, names: host.accounts };
+    const scope = { region: connection.region, budget, dialer: accepted, names: core.accounts };
     const isKept = isOutbound && flag(dialed.greeting, "gateway_iom");
     this.interest = new AdvertisedInterest(
       interestCache,
       scope,
       isKept ? null : "its server is older than 2.9",
     );
-    this.accounts = new TunnelAccounts(this.#host.accounts, budget.id, this.#tables, this.#rules());
+    this.accounts = new TunnelAccounts(this.#core.accounts, budget.id, this.#tables, this.#rules());
   }
 
   /** Returns the rules for this connection. The system account is exempt, because a super-cluster cannot work
@@ -87,10 +87,10 @@ export class Relay {
    *  account can cross whatever the rules say. */
   #rules(): AccountRules {
     const { tunnel, region, direction } = this.connection;
-    const { accounts } = this.#host;
-    const rules = rulesOf(tunnel.options, region, this.#host);
+    const { accounts } = this.#core;
+    const rules = rulesOf(tunnel.options, region, this.#core);
     const listed = configuredRules(tunnel.options.rules, region)?.accounts;
-    const isSystem = (id: number): boolean => this.#host.isSystem(id);
+    const isSystem = (id: number): boolean => this.#core.isSystem(id);
     return {
       of: (id) => (isSystem(id) ? OPEN_RULES : direction === "outbound" ? rules.out(id) : rules.in(id)),
       names: (id) => isSystem(id) || listed?.has(accounts.text(id)) === true,
@@ -123,10 +123,10 @@ export class Relay {
     const own = rules.isOpen ? -1 : rules.denyingRule(buf, subjectFrom, subjectTo);
     const rule = own >= 0 ? own : rules.ruleAgainstNamed(frame);
     if (rule >= 0) {
-      this.#host.meter?.count(this.#crossings.denied, this.connection.region, account.account, frame, 1);
+      this.#core.meter?.count(this.#crossings.denied, this.connection.region, account.account, frame, 1);
       return account.countDenied(rule, frame.queuesTo > frame.queuesFrom, now);
     }
-    this.#host.meter?.sample(this.#crossings.passed, this.connection.region, account.account, frame);
+    this.#core.meter?.sample(this.#crossings.passed, this.connection.region, account.account, frame);
     if (account.account === this.#observed) this.#observe(frame, now);
     account.messages++;
     account.bytes += size;
@@ -149,14 +149,14 @@ export class Relay {
     const to = isFromDialer ? this.dialed : this.accepted;
     if (op === Op.Ping) (isFromDialer ? this.toAcceptor : this.toDialer).passPing(now);
     else if (op === Op.Pong) (isFromDialer ? this.toDialer : this.toAcceptor).passPong(now);
-    else if (to.takesLines) copyLine(op, this.#host.frame, to.egress);
+    else if (to.takesLines) copyLine(op, this.#core.frame, to.egress);
   }
 
   /** Handles a control line other than INFO from the accepting nats-server, and forwards it unless it is
    *  interest that must be withheld. */
   passFromAcceptor(op: Op, now: Millis): void {
     const { accounts } = this;
-    const { frame } = this.#host;
+    const { frame } = this.#core;
     if (op === Op.AccountAdd || op === Op.AccountRemove) {
       const account = accounts.named(frame.buf, frame.lineFrom, frame.lineTo);
       if (!this.interest.accountChanged(account)) return;

@@ -9,7 +9,7 @@ import type { Millis } from "../../lib/clock.ts";
 import type { Fields } from "../../protocol/documents.ts";
 import { Op } from "../../protocol/op.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
-import type { TunnelContext, TunnelHost } from "../base/host.ts";
+import type { TunnelContext, TunnelingCore } from "../base/core.ts";
 import type { SeenNames } from "../base/seen-names.ts";
 import type { Side } from "../lines/addresses.ts";
 import { isUnknownCommand, type JsonVerb, READERS, unknownParts } from "../lines/known-fields.ts";
@@ -27,7 +27,7 @@ export interface SocketContext extends TunnelContext {
   readonly unknown: SeenNames;
 }
 
-export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
+export abstract class TunnelSession extends ProtocolSession<TunnelingCore> {
   readonly label = "gid";
   /** The identity of the nats-server that this socket leads to. The fields are "" until its INFO arrives. */
   serverId = "";
@@ -47,7 +47,7 @@ export abstract class TunnelSession extends ProtocolSession<TunnelHost> {
     tunnel: SocketContext,
     readonly side: Side,
   ) {
-    super(connection, tunnel.options, tunnel.host, GATEWAY);
+    super(connection, tunnel.options, tunnel.core, GATEWAY);
     this.#unknown = tunnel.unknown;
   }
 

@@ -5,7 +5,7 @@
 import { CR, SP } from "../../lib/ascii.ts";
 import { bytesOf, latin1TextOf, rangeEquals, startsWith } from "../../lib/bytes.ts";
 import { callerOf } from "../../protocol/caller.ts";
-import type { FlowHost } from "../queueing/host.ts";
+import type { FlowCore } from "../queueing/core.ts";
 import { WrittenLine } from "../queueing/written-line.ts";
 
 /** The owner of a line that may share a context with no other line. */
@@ -31,9 +31,9 @@ export type Carries =
   | ((buf: Uint8Array, from: number, to: number) => boolean);
 
 /** `account` is the id of a leaf node connection's account. Omit it for a gateway. */
-export function carriedBy(host: Pick<FlowHost, "accounts" | "isSystem">, account?: number): Carries {
-  if (account !== undefined) return host.isSystem(account) ? "system account" : "one account";
-  return (buf, from, to) => host.isSystem(host.accounts.find(buf, from, to));
+export function carriedBy(core: Pick<FlowCore, "accounts" | "isSystem">, account?: number): Carries {
+  if (account !== undefined) return core.isSystem(account) ? "system account" : "one account";
+  return (buf, from, to) => core.isSystem(core.accounts.find(buf, from, to));
 }
 
 export class LineOwners {

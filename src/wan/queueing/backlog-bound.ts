@@ -43,10 +43,10 @@ export class BacklogBound {
   #largest: BoundQueue | null = null;
   #largestAt: Millis = Number.NEGATIVE_INFINITY;
 
-  constructor(private readonly host: { readonly options: { readonly backlogBytesMax?: number } }) {}
+  constructor(private readonly core: { readonly options: { readonly backlogBytesMax?: number } }) {}
 
   get bytesMax(): number {
-    return this.host.options.backlogBytesMax ?? BACKLOG_BYTES_MAX;
+    return this.core.options.backlogBytesMax ?? BACKLOG_BYTES_MAX;
   }
 
   /** What a link may hold even if `max_backlog` is used up. It is reduced if these amounts would add up to

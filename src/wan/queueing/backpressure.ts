@@ -70,7 +70,7 @@ export class Backpressure {
     // A region whose messages wait for our own cluster counts as held back, because ClusterBacklog pauses it.
     const isHeldBack = isPaused || (!isLongDistance && source?.clusterBacklog != null);
     // Pausing alone does not bound memory: thousands of sources may each add a message before they pause.
-    const bound = queue.host.backlogBound;
+    const bound = queue.core.backlogBound;
     if (!isHeldBack || bound.usedBytes > bound.bytesMax * (1 + SURPLUS_FRACTION))
       refuseOver(queue, flow, bytesMax);
   }
@@ -93,8 +93,8 @@ function tryToPause(source: MessageSource, queue: FlowQueue, account: string): b
  *  after larger ones were dropped. */
 function refuseOver(queue: FlowQueue, flow: Flow, bytesMax: number, surplus = SURPLUS_FRACTION): void {
   const { account } = flow.backlog;
-  const { backlogBound } = queue.host;
-  if (queue.isOverBound) backlogBound.makeRoomFor(queue, queue.host.now());
+  const { backlogBound } = queue.core;
+  if (queue.isOverBound) backlogBound.makeRoomFor(queue, queue.core.now());
   const isOver = (): boolean =>
     queue.heldBytes > Math.min(bytesMax, backlogBound.linkBytesMax()) * (1 + surplus);
   if (!isOver() || !isOverLimit(queue, account.name, bytesMax)) return;

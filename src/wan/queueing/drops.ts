@@ -5,7 +5,7 @@ import { Crossing, MessageRanges, type MeteredMessage } from "../../access/borde
 import { Count, makeCounters } from "../../lib/counters.ts";
 import type { Backlog } from "./backlog.ts";
 import { Flow, type InFlightMessage } from "./backlog.ts";
-import type { FlowHost } from "./host.ts";
+import type { FlowCore } from "./core.ts";
 import { type LossCause, Losses, LossPeriod } from "./losses.ts";
 import type { WaitingMessages } from "./waiting-messages.ts";
 import { WrittenLine } from "./written-line.ts";
@@ -30,7 +30,7 @@ export class Drops {
   readonly #line = new WrittenLine();
   readonly #message = new MessageRanges();
 
-  constructor(private readonly host: FlowHost) {}
+  constructor(private readonly core: FlowCore) {}
 
   /** Messages that were lost, denied or obsolete. */
   get messages(): number {
@@ -67,15 +67,15 @@ export class Drops {
    *  classes, accounts and sizes are no longer known. */
   unconfirmed(messages: number): void {
     if (messages <= 0) return;
-    this.losses.add(this.losses.of("", "", "unconfirmed"), messages, 0, this.host.now());
+    this.losses.add(this.losses.of("", "", "unconfirmed"), messages, 0, this.core.now());
     this.unconfirmedMessages += messages;
   }
 
   /** Records in the traffic meter that a new rule denies a queued message. The meter has already counted the
    *  message as written, so that count is reversed. */
   denied(account: number, message: MeteredMessage): void {
-    this.host.meter?.count(Crossing.Written, this.gateway, account, message, -1);
-    this.host.meter?.count(Crossing.DeniedOutbound, this.gateway, account, message, 1);
+    this.core.meter?.count(Crossing.Written, this.gateway, account, message, -1);
+    this.core.meter?.count(Crossing.DeniedOutbound, this.gateway, account, message, 1);
   }
 
   /** Counts lost messages. `backlog` is null if they had not been assigned to an account and a traffic class
@@ -83,12 +83,12 @@ export class Drops {
   #count(backlog: Backlog | null, cause: LossCause, messages: number, bytes: number): void {
     if (backlog !== null && backlog.loss?.cause !== cause)
       backlog.loss = this.losses.of(backlog.trafficClass.options.name, backlog.account.name, cause);
-    this.losses.add(backlog?.loss ?? this.losses.of("", "", cause), messages, bytes, this.host.now());
+    this.losses.add(backlog?.loss ?? this.losses.of("", "", cause), messages, bytes, this.core.now());
     this.counters[Count.Dropped]! += messages;
   }
 
   #meter(buf: Uint8Array, at: number, weight: number): void {
-    const { meter, accounts } = this.host;
+    const { meter, accounts } = this.core;
     if (meter === null || this.gateway === "") return;
     const line = this.#line;
     const message = this.#message;

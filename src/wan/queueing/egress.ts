@@ -332,7 +332,7 @@ export class Egress implements ArenaBlock {
     if (queue.bytes === 0 && !isLarge && !queue.isHeld) {
       if (this.#unsortedBytes === 0) return;
       this.#updateFull();
-      const now = queue.host.now();
+      const now = queue.core.now();
       if (this.sentBytes >= this.#seenPosition) {
         this.#seenPosition = this.position;
         this.#seenAt = now;

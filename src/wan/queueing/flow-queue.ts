@@ -22,11 +22,11 @@ import {
   STEP_BYTES,
   STEPS_PER_NEW_BYTE,
 } from "./constants.ts";
+import type { FlowCore } from "./core.ts";
 import { DequeueBuffer } from "./dequeue-buffer.ts";
 import { DrainRate } from "./drain-rate.ts";
 import { Drops } from "./drops.ts";
 import type { FragmentWriter } from "./fragment.ts";
-import type { FlowHost } from "./host.ts";
 import { InFlightMessages } from "./in-flight-messages.ts";
 import type { LossCause } from "./losses.ts";
 import type { LinkOptions } from "./options.ts";
@@ -89,13 +89,13 @@ export class FlowQueue {
   #stallEndedAt: Millis = 0;
 
   constructor(
-    readonly host: FlowHost,
+    readonly core: FlowCore,
     public options: LinkOptions,
     /** True if messages name their account, as they do between gateways. */
     private readonly namesAccounts: boolean,
   ) {
-    this.drops = new Drops(host);
-    this.#publisher = new Publisher(host);
+    this.drops = new Drops(core);
+    this.#publisher = new Publisher(core);
     this.configure(options);
   }
 
@@ -116,7 +116,7 @@ export class FlowQueue {
 
   /** Records whether the link is down. Consumers that fall behind because of that keep their priority. */
   noteOutage(isDown: boolean): void {
-    this.#publisher.noteOutage(isDown, this.host.now());
+    this.#publisher.noteOutage(isDown, this.core.now());
   }
 
   get isFair(): boolean {
@@ -141,17 +141,17 @@ export class FlowQueue {
 
   /** Whether the link has sent nothing for INPUT_PAUSE_MILLIS. */
   get isStalled(): boolean {
-    return this.host.now() - this.#progressAt >= INPUT_PAUSE_MILLIS;
+    return this.core.now() - this.#progressAt >= INPUT_PAUSE_MILLIS;
   }
 
   /** Whether the link holds more than its share of `max_backlog`. */
   get isOverBound(): boolean {
-    return this.heldBytes > this.host.backlogBound.linkBytesMax();
+    return this.heldBytes > this.core.backlogBound.linkBytesMax();
   }
 
   /** Whether adding `moreBytes` would exceed `pendingMax` or the link's share of `max_backlog`. */
   isFull(moreBytes: number, pendingMax: number): boolean {
-    return this.heldBytes + moreBytes > Math.min(pendingMax, this.host.backlogBound.linkBytesMax(moreBytes));
+    return this.heldBytes + moreBytes > Math.min(pendingMax, this.core.backlogBound.linkBytesMax(moreBytes));
   }
 
   /** The accounts that have had messages waiting since the queue was last empty, by name. */
@@ -161,7 +161,7 @@ export class FlowQueue {
 
   /** The age of the oldest message that waits here. */
   ageMillis(): Millis {
-    const now = this.host.now();
+    const now = this.core.now();
     const ofInFlight = Array.from(this.inFlight.all, ({ since }) => now - since);
     const ofUnsorted = now - this.#unsorted.oldestSince;
     return Math.max(
@@ -205,7 +205,7 @@ export class FlowQueue {
   /** Stores a message that the remote tunnel could not deliver and has sent back, until putBack() is
    *  called. */
   keepReturned(message: Uint8Array): void {
-    this.#returned.push(message, this.host.now());
+    this.#returned.push(message, this.core.now());
     this.#hold(memoryOf(message.length, 1));
   }
 
@@ -215,7 +215,7 @@ export class FlowQueue {
     this.bytes -= this.#lines.bytes;
     this.#lines.dropAll();
     const first = this.#takeReturned();
-    for (const message of unsent) first.push(message, this.host.now());
+    for (const message of unsent) first.push(message, this.core.now());
     for (const inFlight of [...this.inFlight.all].sort((one, other) => one.number - other.number)) {
       first.push(inFlight.message, inFlight.since);
       this.bytes += inFlight.sentBytes;
@@ -279,14 +279,14 @@ export class FlowQueue {
 
   #count(messages: number, bytes: number): void {
     if (this.#messages === 0) {
-      this.host.backlogBound.queues.add(this);
+      this.core.backlogBound.queues.add(this);
       this.#drainRate = new DrainRate();
-      this.pausePolicy.beginBacklog(this.host.now());
+      this.pausePolicy.beginBacklog(this.core.now());
     }
     this.#messages += messages;
     this.bytes += bytes;
     this.#hold(memoryOf(bytes, messages));
-    if (this.#messages === 0) this.host.backlogBound.queues.delete(this);
+    if (this.#messages === 0) this.core.backlogBound.queues.delete(this);
   }
 
   #countTables(): void {
@@ -297,14 +297,14 @@ export class FlowQueue {
 
   #hold(bytes: number): void {
     this.heldBytes += bytes;
-    this.host.backlogBound.usedBytes += bytes;
+    this.core.backlogBound.usedBytes += bytes;
   }
 
   // ---- adding ----
 
   /** Adds the whole lines and messages buf[from, to). */
   add(buf: Uint8Array, from: number, to: number): void {
-    const now = this.host.now();
+    const now = this.core.now();
     if (this.bytes === 0) this.#progressAt = now;
     const line = this.#line;
     // Consecutive messages for the same list, `into`, are copied together. buf[first, at) is not copied yet.
@@ -356,7 +356,7 @@ export class FlowQueue {
   /** Must be called whenever the transport takes bytes, whether from the queue or from the output ahead of
    *  it. `plainBytes` is their size before compression, which is how the backlog is measured. */
   noteProgress(bytes = 0, plainBytes = bytes): void {
-    const now = this.host.now();
+    const now = this.core.now();
     if (!this.isHeld) {
       this.#drainRate.sent(bytes, now);
       this.pausePolicy.noteSent(plainBytes, now);
@@ -597,8 +597,8 @@ export class FlowQueue {
     }
     // Release the messages now: cached receivers may keep this session alive for a long time.
     this.#lines.dropAll();
-    this.host.backlogBound.usedBytes -= this.heldBytes;
-    this.host.backlogBound.queues.delete(this);
+    this.core.backlogBound.usedBytes -= this.heldBytes;
+    this.core.backlogBound.queues.delete(this);
     this.bytes = this.heldBytes = this.#tableBytes = this.#messages = 0;
     this.#leftOver = [];
     this.#trafficClasses = this.#trafficClasses.map((trafficClass) => new TrafficClass(trafficClass.options));

@@ -13,8 +13,8 @@ export interface Pause {
 /** Whether the link exceeds `bytesMax` or its share of `max_backlog`, and the account contributes
  *  substantially to that. */
 export function isOverLimit(queue: FlowQueue, account: string, bytesMax = Number.POSITIVE_INFINITY): boolean {
-  const { heldBytes, accounts, host } = queue;
-  const limit = Math.min(bytesMax, host.backlogBound.linkBytesMax());
+  const { heldBytes, accounts, core } = queue;
+  const limit = Math.min(bytesMax, core.backlogBound.linkBytesMax());
   const small = limit * SMALL_FRACTION;
   const ownBytes = accounts.get(account)?.bytes ?? 0;
   return (

@@ -31,7 +31,7 @@ export function overdueIn(queue: FlowQueue, since: Millis, now: Millis): Overdue
   );
   const late = flows.filter((flow) => waitOf(flow) >= LATE_MILLIS).sort((a, b) => waitOf(b) - waitOf(a));
   if (late.length === 0) return null;
-  const [line, publisher] = [new WrittenLine(), new Publisher(queue.host)];
+  const [line, publisher] = [new WrittenLine(), new Publisher(queue.core)];
   for (const flow of late) {
     const buf = publisher.readOldest(flow, line, 0, true);
     if (waitOf(flow) < allowedMillis(publisher, buf)) continue;

@@ -10,10 +10,10 @@ import {
   STALL_MILLIS,
   UNPAUSED_FRACTION,
 } from "./constants.ts";
-import type { FlowHost } from "./host.ts";
+import type { FlowCore } from "./core.ts";
 
 interface Queue {
-  readonly host: FlowHost;
+  readonly core: FlowCore;
   readonly bytes: number;
   isFull(moreBytes: number, pendingMax: number): boolean;
 }
@@ -36,7 +36,7 @@ export class PausePolicy {
 
   /** Whether a source has recently been kept paused for this link. */
   get isPausing(): boolean {
-    return this.queue.host.now() - this.#pausedAt < STALL_MILLIS;
+    return this.queue.core.now() - this.#pausedAt < STALL_MILLIS;
   }
 
   /** Whether a source may be paused that last delivered to another receiver at `otherReceiverAt`. Only a fast
@@ -44,7 +44,7 @@ export class PausePolicy {
    *  sources that are not paused keep it over its limit, because the pause might never end. */
   allows(otherReceiverAt: Millis): boolean {
     if (this.#unpausedBytes > this.#unpausedBytesMax) return false;
-    const now = this.queue.host.now();
+    const now = this.queue.core.now();
     const delaysOthers = otherReceiverAt >= this.#backlogSince;
     return delaysOthers ? this.#isFast(now) || this.#mayBeBurst(now) : this.#isDraining(now);
   }
@@ -79,7 +79,7 @@ export class PausePolicy {
   }
 
   notePaused(): void {
-    this.#pausedAt = this.queue.host.now();
+    this.#pausedAt = this.queue.core.now();
   }
 
   /** Counts a message that has arrived over the limit without pausing its source. */
@@ -95,7 +95,7 @@ export class PausePolicy {
   }
 
   get #unpausedBytesMax(): number {
-    return this.queue.host.backlogBound.bytesMax * UNPAUSED_FRACTION;
+    return this.queue.core.backlogBound.bytesMax * UNPAUSED_FRACTION;
   }
 
   /** @hot */

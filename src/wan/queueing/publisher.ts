@@ -32,7 +32,7 @@ import {
 } from "../../protocol/subject/reserved.ts";
 import type { Flow } from "./backlog.ts";
 import { CATCH_UP_MILLIS } from "./constants.ts";
-import type { FlowHost } from "./host.ts";
+import type { FlowCore } from "./core.ts";
 import type { WrittenLine } from "./written-line.ts";
 
 export const FlowKind = {
@@ -123,17 +123,17 @@ export class Publisher {
   /** During an outage, the date from which its length counts. */
   #downFrom = 0;
 
-  constructor(private readonly host: FlowHost) {}
+  constructor(private readonly core: FlowCore) {}
 
   /** @hot Classifies the message that `line` has just read. `linkAccount` is the account id for a link whose
    *  lines name no account. If `readsCaller` is false, the headers are not searched, and a call is attributed
    *  to the account in which it travels. */
   read(buf: Uint8Array, line: WrittenLine, linkAccount: number, readsCaller = true): void {
-    const { accounts } = this.host;
+    const { accounts } = this.core;
     const namesAccount = line.accountTo > line.accountFrom;
     const id = namesAccount ? accounts.find(buf, line.accountFrom, line.accountTo) : linkAccount;
     this.account = this.wireAccount = accounts.text(id);
-    this.isSystem = this.isSystemOnWire = id !== 0 && this.host.isSystem(id);
+    this.isSystem = this.isSystemOnWire = id !== 0 && this.core.isSystem(id);
     this.claimedCaller = "";
     this.subjectFrom = afterPrefixes(buf, line.subjectFrom, line.subjectTo);
     this.subjectTo = line.subjectTo;
@@ -172,7 +172,7 @@ export class Publisher {
     if (kind === FlowKind.Raft) return startsWith(buf, this.subjectFrom, this.subjectTo, RAFT_CATCH_UP);
     if (kind !== FlowKind.Consumer) return kind === FlowKind.CatchUp;
     const storedAt = backlogStoredAt(buf, this.#numbersFrom, this.#numbersTo);
-    const date = this.host.dateOf(since);
+    const date = this.core.dateOf(since);
     const isAfterOutage = storedAt >= this.#outageFrom && date <= this.#recoveredAt;
     return !isAfterOutage && date - storedAt > CATCH_UP_MILLIS;
   }
@@ -199,7 +199,7 @@ export class Publisher {
    *  as long as it was down. A further outage during that time extends the recovery. */
   noteOutage(isDown: boolean, now: Millis): void {
     if (isDown === (this.#recoveredAt === Number.POSITIVE_INFINITY)) return;
-    const date = this.host.dateOf(now);
+    const date = this.core.dateOf(now);
     if (isDown) {
       const recoveryLeftMillis = this.#recoveredAt - date;
       this.#downFrom = date - Math.max(CATCH_UP_MILLIS, recoveryLeftMillis);
@@ -235,9 +235,9 @@ export class Publisher {
     if (isServiceReply(buf, this.subjectFrom, line.subjectTo)) return;
     const { name: caller, isFollowed } = callerOf(buf, line.headersFrom, line.headersTo);
     if (caller === this.account && !(this.isSystem && isFollowed)) return;
-    const id = caller ? this.host.accounts.idOf(caller) : 0;
+    const id = caller ? this.core.accounts.idOf(caller) : 0;
     // An unknown name is invented, or names an account on a leaf node. It gets no link share of its own.
-    const isTenant = id !== 0 && !this.host.isSystem(id);
+    const isTenant = id !== 0 && !this.core.isSystem(id);
     if (caller && isTenant && !isFollowed && (this.isSystem || hasServiceReply)) {
       this.account = caller;
       this.isSystem = false;

@@ -8,7 +8,7 @@ import { Failing } from "../../tunnel/failing.ts";
 
 test("of several peers with the same name and address, the one that responded last is kept", () => {
   const { tunnel } = new Failing().near;
-  const [west, now] = [tunnel.regions.get("west")!, tunnel.host.now()];
+  const [west, now] = [tunnel.regions.get("west")!, tunnel.core.now()];
   const roster = new Roster(tunnel, () => {});
   const peers = roster.peersOf(west);
   // This peer has only been given its name by another tunnel's response.

@@ -199,7 +199,7 @@ describe("one publisher's messages keep their order", () => {
       link.takeAll();
       const { ids, queue } = link;
       expect(sent.map((own) => ids.filter((id) => own.includes(id)))).toEqual(sent);
-      expect([queue.bytes, queue.unsentMessages, queue.host.backlogBound.usedBytes]).toEqual([0, 0, 0]);
+      expect([queue.bytes, queue.unsentMessages, queue.core.backlogBound.usedBytes]).toEqual([0, 0, 0]);
       expect(link.mostUnfinishedBytes).toBeLessThanOrEqual(400 * KB);
     });
     fc.assert(property, { numRuns: 100 });
@@ -496,15 +496,15 @@ describe("a large backlog is sorted again in slices", () => {
   function expectInOrder({ ids, queue }: Link, expected: readonly number[]): void {
     const byPublisher = (all: readonly number[]) => range(3).map((at) => all.filter((id) => id % 3 === at));
     expect(byPublisher(ids)).toEqual(byPublisher(expected));
-    expect([queue.bytes, queue.host.backlogBound.usedBytes]).toEqual([0, 0]);
+    expect([queue.bytes, queue.core.backlogBound.usedBytes]).toEqual([0, 0]);
   }
 
   test("after a failover, with a returned message first and a new one last", () => {
     const link = backlog();
     const { queue } = link;
-    const before = queue.host.backlogBound.usedBytes;
+    const before = queue.core.backlogBound.usedBytes;
     queue.keepReturned(bytes("RMSG ONE orders.eu 2\r\n0 \r\n"));
-    expect(queue.host.backlogBound.usedBytes).toBeGreaterThan(before);
+    expect(queue.core.backlogBound.usedBytes).toBeGreaterThan(before);
     queue.putBack([]);
     expect(sortedCount(link)).toBeLessThan(COUNT / 5);
     send(link, EVENT, [COUNT + 3], 0);
@@ -538,7 +538,7 @@ describe("a large backlog is sorted again in slices", () => {
     send(link, EVENT, [0], 0);
     expect(link.queue.ageMillis()).toBe(500);
     link.egress.clear();
-    expect([link.queue.drops.messages, link.queue.host.backlogBound.usedBytes]).toEqual([COUNT + 1, 0]);
+    expect([link.queue.drops.messages, link.queue.core.backlogBound.usedBytes]).toEqual([COUNT + 1, 0]);
   });
 });
 

@@ -53,7 +53,7 @@ test("headers are searched twice at most, however long a message waits and in ho
   using search = spyOn(callers, "callerOf");
   const link = blocked();
   const { queue, egress } = link;
-  const writer = new ChunkWriter({ write() {} }, carriedBy(queue.host), new EncoderPool());
+  const writer = new ChunkWriter({ write() {} }, carriedBy(queue.core), new EncoderPool());
   queue.inFlight.bytesMax = 64_000_000;
   link.writeFragment = (fragment) => writer.writeFragment(fragment, 0);
   let sentBytes = 0;
@@ -106,7 +106,7 @@ test.each<[string, number, (link: Link, id: number) => void]>([
     send(link, id);
     if ((id + 1) % (count / 100) === 0) link.egress.sort(link.queue);
   }
-  const { backlogBound } = link.queue.host;
+  const { backlogBound } = link.queue.core;
   // The margin is for what the JIT allocates, and for buffers that are partly filled.
   expect(heapBytes() - before).toBeLessThan(1.25 * backlogBound.usedBytes + 1_000_000);
   link.egress.clear();

@@ -37,7 +37,7 @@ export class Link {
   constructor(options: LinkOptions, pendingMax = 1e9) {
     const { names } = this;
     for (const name of ["SYS", ...ACCOUNTS]) names.intern(name);
-    const host = {
+    const core = {
       accounts: names,
       backlogBound: new BacklogBound({ options: {} }),
       meter: null,
@@ -45,7 +45,7 @@ export class Link {
       now: () => this.now,
       dateOf: (at: Millis) => START_DATE + at,
     };
-    this.queue = new FlowQueue(host, options, true);
+    this.queue = new FlowQueue(core, options, true);
     this.queue.warn = (text) => this.warnings.push(text);
     this.egress = new Egress(this.arena, new DirtyList(), pendingMax, this.queue);
   }

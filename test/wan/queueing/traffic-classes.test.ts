@@ -108,7 +108,7 @@ for (const how of ["with TLS", "without TLS", "encoded", "in fragments"] as cons
       if (!isLost) link.takeAll();
       const left = egress.pendingBytes;
       egress.clear();
-      const { usedBytes } = queue.host.backlogBound;
+      const { usedBytes } = queue.core.backlogBound;
       expect([egress.pendingBytes, usedBytes, countBlocks(link.arena)]).toEqual([0, 0, before]);
       if (isLost && left > 0) return;
       const came = cameOf(latin(how === "encoded" ? decoded(link.stream) : link.stream));

@@ -90,7 +90,7 @@ export function failoverFault(
 function heartbeatConnectionOf(connection: AdmittedOutbound): AdmittedOutbound {
   const askedAt = ({ relay }: AdmittedOutbound): Millis => relay.toDialer.heartbeatSentAt;
   const isHeldUp = ({ queueMonitor, tunnel }: AdmittedOutbound): boolean =>
-    tunnel.host.now() - queueMonitor.fullAt < WINDOW_MILLIS;
+    tunnel.core.now() - queueMonitor.fullAt < WINDOW_MILLIS;
   if (isHeldUp(connection)) return connection;
   const usable = connection.siblings.filter((each) => !isHeldUp(each));
   return usable.reduce((best, each) => (askedAt(each) > askedAt(best) ? each : best), connection);

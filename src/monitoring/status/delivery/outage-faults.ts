@@ -48,18 +48,18 @@ function isRedialing(tunnel: Tunnel, region: Destination): boolean {
   const isDialing = [...tunnel.connections, ...tunnel.pending].some(
     ({ destination }) => destination === region,
   );
-  return suspect !== null && (isDialing || tunnel.host.now() - lastCloseAt < SILENT_MILLIS);
+  return suspect !== null && (isDialing || tunnel.core.now() - lastCloseAt < SILENT_MILLIS);
 }
 
 /** Returns a fault if the tunnel cannot reach its own cluster. Once the cluster has been reached, it takes
  *  two failed dials, because one may have timed out through our own slowness. Failed dials are ignored while
  *  a local nats-server is connected to us, because its heartbeats are better evidence. */
 export function faultOfCluster(tunnel: Tunnel): DeliveryFault | null {
-  const { cluster, connections, host, load, localRegion, options } = tunnel;
+  const { cluster, connections, core, load, localRegion, options } = tunnel;
   const { reason: code, lastError: why, outage, everConnected } = cluster;
   if (cluster.state === "connected" || (everConnected && outage.attempts < 2)) return null;
   if (connections.values().some(({ ready, direction }) => ready && direction === "outbound")) return null;
-  if (host.now() - load.overloadedAt < SILENT_MILLIS) {
+  if (core.now() - load.overloadedAt < SILENT_MILLIS) {
     const reason = "this tunnel is short of CPU, so its connection attempts time out";
     return { state: "stopped", hop: "local tunnel", kind: "tunnel overloaded", reason };
   }
@@ -106,7 +106,7 @@ export function faultOfDial(
 /** Whether an inbound connection from the region works. A remote tunnel sends a heartbeat at least every 5
  *  s. */
 export function isHeardFrom(tunnel: Tunnel, region: string): boolean {
-  const since = tunnel.host.now() - SILENT_MILLIS;
+  const since = tunnel.core.now() - SILENT_MILLIS;
   return tunnel
     .connectionsOf(region, "inbound")
     .some(

@@ -16,7 +16,7 @@ import {
   readsLastAt,
 } from "../../../protocol/subject/reserved.ts";
 import type { GatewayInbound } from "../../gateway/inbound.ts";
-import type { RoutingHost } from "../receivers/host.ts";
+import type { RoutingCore } from "../receivers/core.ts";
 import type { ReplyRouter } from "../receivers/reply-router.ts";
 import type { MessageView } from "./message-view.ts";
 import { rewrite } from "./rewrite.ts";
@@ -28,7 +28,7 @@ export class Border {
 
   constructor(
     private readonly router: ReplyRouter,
-    private readonly host: Pick<RoutingHost, "seed" | "leafsOf" | "routes">,
+    private readonly core: Pick<RoutingCore, "seed" | "leafsOf" | "routes">,
   ) {}
 
   /** @hot Returns a region's message in the form that local receivers must see. The result is valid until the
@@ -54,10 +54,10 @@ export class Border {
    *  would deliver to a different subject from the one that the rules checked. */
   #isMisread({ buf, account, replyFrom, replyTo }: Frame): boolean {
     if (!hasFurtherAt(buf, afterPrefixes(buf, replyFrom, replyTo), replyTo)) return false;
-    const leafs = this.host.leafsOf(account).values();
+    const leafs = this.core.leafsOf(account).values();
     return (
       leafs.some(({ peer }) => readsLastAt(peer.version)) ||
-      this.host.routes.ready.some(({ peer }) => readsLastAt(peer.version))
+      this.core.routes.ready.some(({ peer }) => readsLastAt(peer.version))
     );
   }
 
@@ -85,7 +85,7 @@ export class Border {
       reply: reply ?? buf.subarray(replyFrom, replyTo),
       header,
     };
-    return rewrite(this.#frame, frame, changed, this.host.seed);
+    return rewrite(this.#frame, frame, changed, this.core.seed);
   }
 }
 

@@ -270,7 +270,7 @@ export class Deliverer {
     let long: ReadonlySet<string> | null = null;
     for (let i = 0; i < gateways.length; i++) {
       const target = gateways[i]!;
-      if (isDenied(target, frame, this.writer.host.meter)) continue;
+      if (isDenied(target, frame, this.writer.core.meter)) continue;
       if (this.clashes.dropsDelivery(frame, target.session)) continue;
       count++;
       const prefix =

@@ -20,14 +20,14 @@ import type { MessageView } from "./message-view.ts";
 
 const NOTHING = new Uint8Array(0);
 
-export type WriterHost = Pick<SessionCore, "backpressure" | "meter">;
+export type WriterCore = Pick<SessionCore, "backpressure" | "meter">;
 
 /** trace/trace-writer.ts extends this class to record each receiver of a traced message. */
 export class MessageWriter {
   /** True for a trace-only message, which service imports and internal subscriptions must not get. */
   traceOnly = false;
 
-  constructor(readonly host: WriterHost) {}
+  constructor(readonly core: WriterCore) {}
 
   /** @hot */
   toClient(frame: Frame, view: MessageView, subscription: Subscription): void {
@@ -41,7 +41,7 @@ export class MessageWriter {
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(session.headers, frame);
     if (session.answers !== null) grant(session.answers, frame, view);
-    this.host.backpressure.written(session);
+    this.core.backpressure.written(session);
     subscription.delivered++;
     if (subscription.max > 0 && subscription.delivered >= subscription.max) session.expire(subscription);
   }
@@ -59,7 +59,7 @@ export class MessageWriter {
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(peer.headers, frame);
     addVolume(target.sent, 1, bytesFor(peer.headers, frame));
-    this.host.backpressure.written(session);
+    this.core.backpressure.written(session);
   }
 
   toLeaf(frame: Frame, view: MessageView, target: LeafTarget): void {
@@ -78,7 +78,7 @@ export class MessageWriter {
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(peer.headers, frame);
     if (session.rights.answers !== null) grant(session.rights.answers, frame, view);
-    this.host.backpressure.written(session);
+    this.core.backpressure.written(session);
   }
 
   /** Writes the message to a gateway, with `prefix` before its reply. The line names the queue groups in
@@ -98,7 +98,7 @@ export class MessageWriter {
     const { counters, peer } = session;
     const room = roomForNames(view, account.length + prefix.length);
     const named = namedBytes(session, queues, queuesBytes, room, plain);
-    const { meter } = this.host;
+    const { meter } = this.core;
     meter?.count(Crossing.Written, session.gateway, state.account, frame, 1);
     if (named < 0) return meter?.count(Crossing.Dropped, session.gateway, state.account, frame, 1);
     state.wireBytes += writeRemote(frame, view, target, peer.headers, prefix, queues, named);
@@ -106,7 +106,7 @@ export class MessageWriter {
     counters[Count.OutBytes]! += bytesFor(peer.headers, frame);
     state.messages++;
     state.bytes += bytesFor(peer.headers, frame);
-    this.host.backpressure.written(session);
+    this.core.backpressure.written(session);
   }
 }
 

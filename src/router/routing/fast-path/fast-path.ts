@@ -19,7 +19,7 @@ import type { Subscription } from "../../client/subscriptions.ts";
 import type { GatewayInbound } from "../../gateway/inbound.ts";
 import type { LeafSession } from "../../leaf/session.ts";
 import type { RouteSession } from "../../route/session.ts";
-import type { RoutingHost } from "../receivers/host.ts";
+import type { RoutingCore } from "../receivers/core.ts";
 import type { Resolver } from "../receivers/resolve.ts";
 import type { Sender } from "../receivers/sender.ts";
 import { isUnreachable, type TargetSet } from "../receivers/targets.ts";
@@ -90,16 +90,16 @@ export class FastPath {
 
   constructor(
     private readonly memory: FastPathMemory,
-    private readonly host: RoutingHost,
+    private readonly core: RoutingCore,
     private readonly generations: Generations,
     private readonly resolver: Resolver,
   ) {
     memory.share = (subject, length, key, keyBytes, slot) =>
       this.#share(subject, length, key, keyBytes, slot);
     memory.keepsReply = (from, to) => this.#keepsReply(from - memory.layout.ARENA, to - memory.layout.ARENA);
-    memory.words[memory.layout.SEED >> 2] = host.seed;
+    memory.words[memory.layout.SEED >> 2] = core.seed;
     this.#outputs = new OutputBuffers(memory);
-    this.#table = new CacheTable(memory, this.#outputs, generations, () => host.now());
+    this.#table = new CacheTable(memory, this.#outputs, generations, () => core.now());
     this.#metering = new Metering(memory, this.#table);
   }
 
@@ -111,7 +111,7 @@ export class FastPath {
 
   /** @hot Like fromClient(), but for a gateway. It stops at the first message for another account. */
   fromGateway(from: GatewayInbound, account: number, window: LineReader, now: Millis): number {
-    if (!this.host.hasAccount(account)) return 0;
+    if (!this.core.hasAccount(account)) return 0;
     const state = from.accounts.state(account);
     this.#writePrefix(account);
     const start = window.from;
@@ -127,7 +127,7 @@ export class FastPath {
   /** @hot Like fromClient(), but for a route. It stops at the first message with another account or
    *  origin. */
   fromRoute(from: RouteSession, account: number, window: LineReader, now: Millis): number {
-    if (!this.host.hasAccount(account)) return 0;
+    if (!this.core.hasAccount(account)) return 0;
     const { originKey, share } = from;
     if (originKey !== "" && this.#maySkipLeaf(account, originKey)) return 0;
     this.#writePrefix(typeof share.slot === "string" ? DEDICATED_ROUTES : account, originKey);
@@ -138,7 +138,7 @@ export class FastPath {
   /** True if one of our leaf nodes may have to be skipped for messages of this origin. The fast path cannot
    *  skip it, because the origin is not part of the cache key. */
   #maySkipLeaf(account: number, originKey: string): boolean {
-    const leafs = this.host.leafsOf(account);
+    const leafs = this.core.leafsOf(account);
     return (
       leafs.size > LEAFS_MAX ||
       leafs.values().some((leaf) => leaf.peer.isolated || leaf.originKey === originKey)
@@ -168,10 +168,10 @@ export class FastPath {
     if (slot === CACHED || !table.admits(slot)) return false;
     // The fast path sees only messages in the arena, which is the part of its memory that holds the buffers.
     const isUsual = received.tailCanonical || received.originTo > received.originFrom;
-    if (!isUsual || received.buf !== this.host.arena.bytes) return false;
+    if (!isUsual || received.buf !== this.core.arena.bytes) return false;
     if (!maySend(from, account, buf, subjectFrom, subjectTo)) return false;
     if (!maySend(from, account, received.buf, received.subjectFrom, received.subjectTo)) return false;
-    if (!mayTake(set, from, hash, buf, subjectFrom, subjectTo, this.host.now())) return false;
+    if (!mayTake(set, from, hash, buf, subjectFrom, subjectTo, this.core.now())) return false;
     const mapped = frame === received ? null : buf.subarray(subjectFrom, subjectTo);
     const plan = table.planFor(scope, set, { from, account, list: received, mapped });
     const counter = this.generations.counterOf(account, hash, buf, subjectFrom, subjectTo);
@@ -233,8 +233,8 @@ export class FastPath {
     this.#account = account;
     this.#scope = this.#scopeFor(from, account);
     this.#now = now;
-    this.#metering.begin(this.host.meter, from, account);
-    const renamesAccounts = (this.host.leafs?.hubAccounts.size ?? 0) > 0;
+    this.#metering.begin(this.core.meter, from, account);
+    const renamesAccounts = (this.core.leafs?.hubAccounts.size ?? 0) > 0;
     this.#hidesRegions = this.#table.underAllowList.has(account);
     const binds = renamesAccounts || this.#hidesRegions || (from.kind === Kind.Leaf && !from.isSidecarLink);
     const to = code.run(at, end, prefix, this.#scope, self, headers, payloadMax, lineMax, binds);
@@ -257,7 +257,7 @@ export class FastPath {
   #share(subject: number, length: number, key: number, keyBytes: number, slot: number): number {
     const table = this.#table;
     if (table.clearIfDue() || !this.#hasTimeToMatch()) return 0;
-    const { arena, traffic, seed } = this.host;
+    const { arena, traffic, seed } = this.core;
     const buf = arena.bytes;
     const start = subject - this.memory.layout.ARENA;
     const end = start + length;
@@ -290,7 +290,7 @@ export class FastPath {
    *  because a match may take milliseconds, and the session checks the clock only after a slow-path
    *  message. */
   #hasTimeToMatch(): boolean {
-    this.#untimedCost += 1 + this.host.interest.matchBudget.of(this.#account);
+    this.#untimedCost += 1 + this.core.interest.matchBudget.of(this.#account);
     if (this.#untimedCost < UNTIMED_COST_MAX) return true;
     this.#untimedCost = 0;
     return !this.#from!.allowance.isOutOfTime;
@@ -299,7 +299,7 @@ export class FastPath {
   /** @hot Reports whether the slow path would forward this reply of the current sender unchanged. Conditions
    *  that depend on the receivers are covered by the plan's flags instead. */
   #keepsReply(from: number, to: number): boolean {
-    const { arena, clashes, replyWindow } = this.host;
+    const { arena, clashes, replyWindow } = this.core;
     const buf = arena.bytes;
     if (hasRoutingPrefix(buf, from, to) || isJetStreamApi(buf, from, to)) return false;
     if (clashes.ofReply(this.#account, buf, from, to) !== undefined) return false;
@@ -310,7 +310,7 @@ export class FastPath {
 
   #flushLarge(): void {
     this.#outputs.outOfBlocks = false;
-    this.host.world.flushLarge?.(FLUSH_BYTES);
+    this.core.world.flushLarge?.(FLUSH_BYTES);
   }
 
   /** @hot Returns the sender's scope, the number that stands for it in cache keys. A sender gets a scope of
@@ -348,7 +348,7 @@ export class FastPath {
     bytes.fill(0, layout.PREFIX, layout.PREFIX + layout.PREFIX_BYTES);
     this.#appendToPrefix(whose === LEAFS || origin !== "" ? LMSG : RMSG);
     if (origin !== "") this.#appendToPrefix(bytesOf(origin));
-    if (whose !== LEAFS && whose !== DEDICATED_ROUTES) this.#appendToPrefix(this.host.accounts.bytes(whose));
+    if (whose !== LEAFS && whose !== DEDICATED_ROUTES) this.#appendToPrefix(this.core.accounts.bytes(whose));
   }
 
   /** @hot Appends a word and a space. If the prefix becomes too long, it is replaced by zero bytes, which

@@ -5,7 +5,7 @@ import { InterestKind } from "../../../connection/session/kind.ts";
 import { Mapping, ServiceImport, StreamImport } from "./imports.ts";
 import { INTEREST_ONLY, internalInterest } from "./internal-interest.ts";
 import type { ImportOptions, StreamImportOptions } from "./options.ts";
-import { type ShadowHost, Shadows } from "./shadows.ts";
+import { type ShadowCore, Shadows } from "./shadows.ts";
 
 interface Account {
   readonly options: ImportOptions;
@@ -24,10 +24,10 @@ export class ImportTable {
   readonly #free: number[] = [];
 
   constructor(
-    private readonly host: ShadowHost,
+    private readonly core: ShadowCore,
     readonly cluster: string,
   ) {
-    this.shadows = new Shadows(host);
+    this.shadows = new Shadows(core);
   }
 
   /** Returns the streams that an account imports. */
@@ -62,7 +62,7 @@ export class ImportTable {
   replace(all: readonly ImportOptions[]): void {
     const kept = new Set<number>();
     for (const options of all) {
-      kept.add(this.host.accounts.intern(options.account));
+      kept.add(this.core.accounts.intern(options.account));
       this.set(options);
     }
     for (const [account, { options }] of this.#accounts) {
@@ -72,7 +72,7 @@ export class ImportTable {
 
   /** Sets the imports and mappings of one account. */
   set(options: ImportOptions): void {
-    const account = this.host.accounts.intern(options.account);
+    const account = this.core.accounts.intern(options.account);
     const before = this.#accounts.get(account);
     if (account === 0 || (before !== undefined && isSame(before.options, options))) return;
     if (before !== undefined) this.#removeRows(before);
@@ -80,7 +80,7 @@ export class ImportTable {
     const rows: number[] = [];
     const tags: number[] = [];
     for (const each of services) {
-      const service = new ServiceImport(account, this.host.accounts.intern(each.account), each);
+      const service = new ServiceImport(account, this.core.accounts.intern(each.account), each);
       const tag = this.#free.pop() ?? this.#services.length;
       this.#services[tag] = service;
       tags.push(tag);
@@ -95,11 +95,11 @@ export class ImportTable {
   }
 
   #row(account: number, pattern: Uint8Array, tag: number): number {
-    return this.host.interest.add(internalInterest(account, pattern, InterestKind.Service, tag));
+    return this.core.interest.add(internalInterest(account, pattern, InterestKind.Service, tag));
   }
 
   #removeRows({ rows, tags }: Account): void {
-    for (const row of rows) if (row !== 0) this.host.interest.remove(row);
+    for (const row of rows) if (row !== 0) this.core.interest.remove(row);
     for (const tag of tags) {
       this.#services[tag] = undefined;
       this.#free.push(tag);
@@ -116,14 +116,14 @@ export class ImportTable {
     const streams = new Map<string, StreamImport>();
     for (const each of options) {
       const key = JSON.stringify([each.account, each.subject, each.to]);
-      streams.set(key, before.get(key) ?? new StreamImport(this.host.accounts.intern(each.account), each));
+      streams.set(key, before.get(key) ?? new StreamImport(this.core.accounts.intern(each.account), each));
     }
     setOrDelete(this.#streams, account, [...streams.values()]);
     const added = [...streams].flatMap(([key, each]) => (before.has(key) ? [] : each));
     const removed = [...before].flatMap(([key, each]) => (streams.has(key) ? [] : each));
     for (const each of removed) {
       each.isRemoved = true;
-      this.host.generations.bump(each.exporter);
+      this.core.generations.bump(each.exporter);
     }
     if (added.length + removed.length > 0) this.shadows.importsChanged(account, added);
     return streams;

@@ -12,7 +12,7 @@ import { headerBlockOf, headerValue, withHeader } from "../../../protocol/header
 import { isJetStreamAck } from "../../../protocol/subject/reserved.ts";
 import type { ClientSession } from "../../client/session.ts";
 import type { LeafSession } from "../../leaf/session.ts";
-import type { RoutingHost } from "../receivers/host.ts";
+import type { RoutingCore } from "../receivers/core.ts";
 import type { ServiceImport } from "./imports.ts";
 
 const REQUEST_INFO = "Nats-Request-Info";
@@ -62,20 +62,20 @@ export interface ImportStep {
   readonly previous: ImportedRequest | null;
 }
 
-type Host = Pick<RoutingHost, "accounts" | "isSystem" | "options" | "outbounds" | "traffic">;
+type RequestInfoCore = Pick<RoutingCore, "accounts" | "isSystem" | "options" | "outbounds" | "traffic">;
 
 /** Returns what the exporting account learns about the requester. The first import decides whether a client's
  *  details are shared. For a leaf node, the previous import's `share` setting decides at each step. The
  *  system account always learns where the requester is, because it places streams accordingly. */
-export function requestInfoFor(step: ImportStep, host: Host): RequestInfo {
+export function requestInfoFor(step: ImportStep, core: RequestInfoCore): RequestInfo {
   const { from, service, previous } = step;
   const isShared = (previous?.service ?? service).share;
-  const who = previous !== null && from.kind === Kind.Client ? previous.info : describe(from, isShared, host);
+  const who = previous !== null && from.kind === Kind.Client ? previous.info : describe(from, isShared, core);
   const info =
     previous === null
       ? { ...who, reply: replyToReport(step) }
-      : { ...who, svc: host.accounts.text(service.importer), reply: previous.info.reply };
-  return !isShared && (service.share || host.isSystem(service.exporter)) ? located(info, from, host) : info;
+      : { ...who, svc: core.accounts.text(service.importer), reply: previous.info.reply };
+  return !isShared && (service.share || core.isSystem(service.exporter)) ? located(info, from, core) : info;
 }
 
 /** Returns a copy of the header block with `info` in place of any earlier `Nats-Request-Info`. */
@@ -88,12 +88,12 @@ export function requestInfo(headers: Uint8Array): string | undefined {
   return headerValue(headers, REQUEST_INFO);
 }
 
-function describe(from: Requester, isShared: boolean, host: Host): RequestInfo {
+function describe(from: Requester, isShared: boolean, core: RequestInfoCore): RequestInfo {
   // The round-trip time is 0 until the first PONG. Avoid that value, because the next server would omit it.
-  const info = { acc: host.accounts.text(from.account), rtt: Math.max(1, nanosOf(from.keepalive.rttMillis)) };
+  const info = { acc: core.accounts.text(from.account), rtt: Math.max(1, nanosOf(from.keepalive.rttMillis)) };
   if (!isShared) return info;
   const connection = { start: timeText(from.log.clock, from.startedAt), host: from.remote.ip, id: from.id };
-  return located({ ...connection, ...info, ...loginOf(from, info.acc), ...programOf(from) }, from, host);
+  return located({ ...connection, ...info, ...loginOf(from, info.acc), ...programOf(from) }, from, core);
 }
 
 function loginOf({ user, identity }: Requester, account: string): object {
@@ -113,7 +113,11 @@ function programOf(from: Requester): object {
   return { name: some(clientName), lang: some(lang), ver: some(version), kind: "Client", client_type };
 }
 
-function located(info: RequestInfo, from: Requester, { options, outbounds, traffic }: Host): RequestInfo {
+function located(
+  info: RequestInfo,
+  from: Requester,
+  { options, outbounds, traffic }: RequestInfoCore,
+): RequestInfo {
   const server = from.kind === Kind.Leaf ? from.peer.serverName : options.client.serverName;
   const alts = [...(info.alts ?? []), ...outbounds.map(({ gateway }) => gateway)];
   const location = { server: some(server), cluster: some(traffic.cluster), alts: some(alts) };

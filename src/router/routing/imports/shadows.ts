@@ -20,7 +20,7 @@ export const IMPORTERS: number = (1 << InterestKind.Import) | (1 << InterestKind
  *  each comparison in a step counts towards IMPORT_COPIES_BYTES_MAX with this fraction of the pattern. */
 const COMPARISONS_PER_COPY = 64;
 
-export interface ShadowHost
+export interface ShadowCore
   extends Pick<
     SessionCore,
     "accounts" | "cleanup" | "generations" | "interest" | "now" | "queues" | "refusals" | "store"
@@ -63,7 +63,7 @@ export class Shadows {
   readonly #free: number[] = [];
   readonly #changes = new Map<number, Change>();
 
-  constructor(private readonly host: ShadowHost) {}
+  constructor(private readonly core: ShadowCore) {}
 
   /** Returns the subscription behind a shadow row, unless its import has been removed. */
   get(tag: number): Shadow | undefined {
@@ -86,13 +86,13 @@ export class Shadows {
     const { account, buf, from, to, queue } = interest;
     if (isLoopSubject(buf, from, to) || hasRoutingPrefix(buf, from, to)) return;
     const copies = [...(this.#copies.get(row) ?? [])];
-    const queueBytes = queue === 0 ? 0 : this.host.queues.bytes(queue).length;
+    const queueBytes = queue === 0 ? 0 : this.core.queues.bytes(queue).length;
     let room = copies.reduce((left, { bytes }) => left - bytes, IMPORT_COPIES_BYTES_MAX);
     for (const each of imports) {
       room -= (to - from) / COMPARISONS_PER_COPY;
       if (room >= 0 && !each.overlaps(buf, from, to)) continue;
       // The session has checked the room for only one row, but each of thousands of imports may add another.
-      if (room < 0 || !this.host.store.hasRoom(account)) {
+      if (room < 0 || !this.core.store.hasRoom(account)) {
         this.#refuse(interest, room < 0 ? "IMPORT_COPIES_BYTES_MAX" : "INTEREST_BYTES_MAX");
         break;
       }
@@ -116,24 +116,24 @@ export class Shadows {
     this.#all[tag] = { import: through, importer, holder, whose: whoseOf(interest) };
     const as = holder === InterestKind.Hub ? InterestKind.HubImport : InterestKind.Import;
     const there = { account: through.exporter, buf: pattern, from: 0, to: pattern.length };
-    const row = this.host.interest.add({ ...interest, ...there, holder: as, tag });
+    const row = this.core.interest.add({ ...interest, ...there, holder: as, tag });
     if (row === 0) {
       this.#release(tag);
       this.#refuse(interest, pattern.length > PATTERN_BYTES_MAX ? "PATTERN_BYTES_MAX" : "max_match_cost");
       return null;
     }
-    this.host.store.reassign(through.exporter, importer);
+    this.core.store.reassign(through.exporter, importer);
     return { row, tag, bytes };
   }
 
   /** Reports that a subscription gets no messages from an import, because of the limit named `key`. */
   #refuse(interest: Interest, key: string): void {
-    const { host } = this;
-    const account = host.accounts.text(interest.account);
-    host.refusals.add({ region: "", account, what: "subscriptions to imported streams", key }, host.now());
+    const { core } = this;
+    const account = core.accounts.text(interest.account);
+    core.refusals.add({ region: "", account, what: "subscriptions to imported streams", key }, core.now());
     const whose = whoseOf(interest);
     const session =
-      interest.holder === InterestKind.Client ? host.subscriptions.get(whose)?.session : host.leaf(whose);
+      interest.holder === InterestKind.Client ? core.subscriptions.get(whose)?.session : core.leaf(whose);
     session?.warnOnce(
       `A subscription in account "${account}" misses imported messages, because it exceeds ${key}; ` +
         "use fewer, shorter or narrower subscriptions",
@@ -151,8 +151,8 @@ export class Shadows {
 
   #remove({ row, tag }: Copy, isSilent: boolean): void {
     const { importer, import: through } = this.#all[tag]!;
-    this.host.interest.remove(row, isSilent);
-    this.host.store.reassign(importer, through.exporter);
+    this.core.interest.remove(row, isSilent);
+    this.core.store.reassign(importer, through.exporter);
     this.#release(tag);
   }
 
@@ -162,7 +162,7 @@ export class Shadows {
   }
 
   weightChanged(row: number, weight: number): void {
-    for (const { row: at } of this.#copies.get(row) ?? []) this.host.interest.changeWeight(at, weight);
+    for (const { row: at } of this.#copies.get(row) ?? []) this.core.interest.changeWeight(at, weight);
   }
 
   /** Gives the account's existing subscriptions shadow rows for the `added` imports, and removes those of
@@ -178,7 +178,7 @@ export class Shadows {
     } else if (rows.length > 0) {
       const change: Change = { added, rows, ended: new Set() };
       this.#changes.set(account, change);
-      this.host.cleanup.inBackground(() => {
+      this.core.cleanup.inBackground(() => {
         const row = change.rows.pop();
         if (row !== undefined) return change.ended.has(row) ? 0 : this.#update(account, row, change.added);
         this.#changes.delete(account);
@@ -190,7 +190,7 @@ export class Shadows {
   /** Applies a change of imports to one row, which an earlier change may already have reached. Returns how
    *  many shadow rows it has added and removed. */
   #update(account: number, row: number, added: readonly StreamImport[]): number {
-    const { store } = this.host;
+    const { store } = this.core;
     const before = this.#copies.get(row) ?? [];
     const kept = new Map<StreamImport, Copy>();
     for (const copy of before) {
@@ -222,7 +222,7 @@ export class Shadows {
    *  Those with shadow rows come last, and so are updated first: until then, they miss the messages of an
    *  import that was replaced by a similar one. */
   #rowsOf(account: number): number[] {
-    const { store } = this.host;
+    const { store } = this.core;
     const plain: number[] = [];
     const copied: number[] = [];
     using cursor = store.cursor(account);

@@ -5,7 +5,7 @@ import { bytesOf, textOf } from "../../../lib/bytes.ts";
 import { regionOf } from "../../../lib/region-name.ts";
 import { isServiceReply } from "../../../protocol/subject/reserved.ts";
 import type { OutboundAccount } from "../../gateway/outbound-account.ts";
-import type { RoutingHost } from "./host.ts";
+import type { RoutingCore } from "./core.ts";
 import {
   check,
   type GatewayTarget,
@@ -28,14 +28,14 @@ export interface SubjectMatch extends Resolving {
 
 /** Adds the regions to the set. A queue group without members in this region is served by the nearest region
  *  that has members. */
-export function addRegions(host: RoutingHost, match: SubjectMatch): void {
+export function addRegions(core: RoutingCore, match: SubjectMatch): void {
   const { set, account, groups, plainRegions, regionGroups } = match;
   const served = new Set(groups.keys());
   const gateways: GatewayTarget[] = [];
   const suppressed: OutboundAccount[] = [];
   const refused: Refusal[] = [];
   const withheld: Withheld[] = [];
-  for (const session of host.outbounds) {
+  for (const session of core.outbounds) {
     if (session.isRegionPeer || set.clash?.blocks(session.gateway) === true) continue;
     const state = session.state(account);
     const { out } = state;
@@ -56,8 +56,8 @@ export function addRegions(host: RoutingHost, match: SubjectMatch): void {
       continue;
     }
     if (out.tag !== null && check(match, (buf, from, to) => out.hasTag(buf, from, to))) set.isTagged = true;
-    const queues = own.length === 0 ? null : namesOf(own, host);
-    gateways.push({ session, state, account: bytesOf(`${host.accounts.text(account)} `), plain, queues });
+    const queues = own.length === 0 ? null : namesOf(own, core);
+    gateways.push({ session, state, account: bytesOf(`${core.accounts.text(account)} `), plain, queues });
   }
   set.gateways = gateways;
   set.suppressed = suppressed;
@@ -68,9 +68,9 @@ export function addRegions(host: RoutingHost, match: SubjectMatch): void {
 /** Like addRegions(), for a response whose routing prefix has brought it to this region. Other regions get a
  *  copy if they have interest, unless it is the response to a service import. The response has already
  *  reached its requester, so it does not count as withheld from the rest. Source: gateway.md §4.5. */
-export function addRegionsOfResponse(host: RoutingHost, match: SubjectMatch): void {
+export function addRegionsOfResponse(core: RoutingCore, match: SubjectMatch): void {
   if (check(match, isServiceReply)) return;
-  addRegions(host, match);
+  addRegions(core, match);
   match.set.suppressed = match.set.refused = match.set.withheld = NONE;
 }
 
@@ -94,8 +94,8 @@ function claim(queues: Iterable<number>, served: Set<number>): number[] {
   return own;
 }
 
-function namesOf(queues: readonly number[], host: RoutingHost): Uint8Array {
-  return bytesOf(queues.map((queue) => host.queues.text(queue)).join(" "));
+function namesOf(queues: readonly number[], core: RoutingCore): Uint8Array {
+  return bytesOf(queues.map((queue) => core.queues.text(queue)).join(" "));
 }
 
 /** True if the region gets every subject for which it has not sent "no interest". */

@@ -20,7 +20,7 @@ import {
 import type { GatewayInbound } from "../../gateway/inbound.ts";
 import type { GatewayOutbound } from "../../gateway/outbound.ts";
 import { countDenied } from "../../gateway/outbound-account.ts";
-import type { RoutingHost } from "./host.ts";
+import type { RoutingCore } from "./core.ts";
 import type { GatewayTarget, LeafTarget, RouteTarget, TargetSet } from "./targets.ts";
 
 /** The routing prefixes that identify one cluster, in the current and the old format. */
@@ -63,7 +63,7 @@ export class ReplyRouter {
   readonly #regionPrefixes = new WeakMap<GatewayInbound | GatewayOutbound, ReplyPrefixes>();
 
   constructor(
-    private readonly host: RoutingHost,
+    private readonly core: RoutingCore,
     cluster: string,
     serverId: string,
   ) {
@@ -74,7 +74,7 @@ export class ReplyRouter {
    *  if the reply needs none. */
   prefixesFor({ buf, account, replyFrom, replyTo }: Frame, now: Millis): ReplyPrefixes | null {
     if (replyTo === replyFrom || routingPrefixBytes(buf, replyFrom, replyTo) > 0) return null;
-    const isRecent = this.host.replyWindow.covers(account, buf, replyFrom, replyTo, now);
+    const isRecent = this.core.replyWindow.covers(account, buf, replyFrom, replyTo, now);
     return isRecent ? this.prefixes : null;
   }
 
@@ -104,7 +104,7 @@ export class ReplyRouter {
       if (target === undefined) return LOST;
       return target.state.out.passes(prefixed, 0, prefixed.length) ? { to: "region", target } : DENIED;
     }
-    const session = this.host.leaf(leaf);
+    const session = this.core.leaf(leaf);
     if (session === undefined || session.closing !== null) return LOST;
     if (!session.maySend(prefixed, 0, prefixed.length)) return DENIED;
     return { to: "leaf", target: plainTarget(session) };
@@ -123,7 +123,7 @@ export class ReplyRouter {
     if (target === undefined) return INTERESTED_LEAFS;
     if (target.state.out.passes(buf, subjectFrom, subjectTo)) return { to: "region", target };
     countDenied(target.state, buf, subjectFrom, subjectTo);
-    this.host.meter?.count(Crossing.DeniedOutbound, target.session.gateway, account, frame, 1);
+    this.core.meter?.count(Crossing.DeniedOutbound, target.session.gateway, account, frame, 1);
     return DENIED;
   }
 
@@ -131,7 +131,7 @@ export class ReplyRouter {
    *  prefix names, or HERE if there is no such route. */
   #toServer({ account, buf, subjectFrom, subjectTo }: Frame): ReplyDestination {
     if (routingPrefixBytes(buf, subjectFrom, subjectTo) !== ROUTING_PREFIX_BYTES) return HERE;
-    const { routes } = this.host;
+    const { routes } = this.core;
     const session = routes.ready.find(
       ({ peer, share }) =>
         rangeEquals(buf, subjectFrom + SERVER.from, subjectFrom + SERVER.to, peer.hash) && share.has(account),
@@ -146,9 +146,9 @@ export class ReplyRouter {
 
   /** Returns the region that the prefix of buf[from, to) names, or undefined if it is not connected. */
   #regionOf(account: number, buf: Uint8Array, from: number, to: number): GatewayTarget | undefined {
-    for (const session of this.host.outbounds) {
+    for (const session of this.core.outbounds) {
       if (!namesCluster(this.#prefixesOf(session), buf, from, to)) continue;
-      const name = bytesOf(`${this.host.accounts.text(account)} `);
+      const name = bytesOf(`${this.core.accounts.text(account)} `);
       return { session, state: session.state(account), account: name, plain: true, queues: null };
     }
     return undefined;

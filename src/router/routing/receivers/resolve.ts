@@ -15,7 +15,7 @@ import type { RouteSession } from "../../route/session.ts";
 import type { ServiceImport, StreamImport } from "../imports/imports.ts";
 import { RESPONSES_TAG } from "../imports/internal-interest.ts";
 import { IMPORTERS } from "../imports/shadows.ts";
-import type { RoutingHost } from "./host.ts";
+import type { RoutingCore } from "./core.ts";
 import { isMemberSkipped, isSkipped, type Origin } from "./origin.ts";
 import { isListed, longListOf } from "./queue-list.ts";
 import { addRegions, addRegionsOfResponse, type SubjectMatch } from "./region-targets.ts";
@@ -77,8 +77,8 @@ export class Resolver {
    *  the wrong subject. */
   #isRenamed = false;
 
-  constructor(private readonly host: RoutingHost) {
-    this.#shared = new SharedSets(host.store, host.generations);
+  constructor(private readonly core: RoutingCore) {
+    this.#shared = new SharedSets(core.store, core.generations);
   }
 
   /** Returns the receivers of the subject buf[from, to). Queue groups leave out `except`, and all connections
@@ -91,7 +91,7 @@ export class Resolver {
     to: number,
     except: Origin | null = null,
   ): TargetSet {
-    this.host.store.match(account, buf, from, to, this.#matched);
+    this.core.store.match(account, buf, from, to, this.#matched);
     // Reserved subjects ($…, possibly after routing prefixes) share no set, because their rules depend on the
     // exact subject.
     const mayShare = except === null && buf[afterPrefixes(buf, from, to)] !== DOLLAR;
@@ -106,7 +106,7 @@ export class Resolver {
   /** @hot Returns the cached set of another subject with the same receivers, or undefined if this subject
    *  must be resolved itself. Do not use it for subjects that begin with `$` or a routing prefix. */
   shared(account: number, source: Source, buf: Uint8Array, from: number, to: number): TargetSet | undefined {
-    this.host.store.match(account, buf, from, to, this.#matched);
+    this.core.store.match(account, buf, from, to, this.#matched);
     return this.#shared.find(account, source, this.#matched, buf, from, to);
   }
 
@@ -153,7 +153,7 @@ export class Resolver {
     const { clients, leafs, groups, unbuiltStreams } = imports;
     if (clients.length + leafs.length + groups.size + unbuiltStreams.length === 0) return set;
     if (imports.withoutStreams !== null) return imports.withoutStreams;
-    this.host.store.match(account, buf, from, to, this.#matched);
+    this.core.store.match(account, buf, from, to, this.#matched);
     imports.withoutStreams = this.#compile(account, Source.Local, buf, from, to, null, IMPORTERS);
     return imports.withoutStreams;
   }
@@ -172,7 +172,7 @@ export class Resolver {
     const { groups, leafs, routes, plainRegions, regionGroups, renamed, importedLeafs } = this.#tables;
     for (const table of [groups, leafs, routes, plainRegions, regionGroups, renamed, importedLeafs])
       if (table.size > 0) table.clear();
-    this.host.clashes.restrict(set, account, source, buf, from, to);
+    this.core.clashes.restrict(set, account, source, buf, from, to);
     const apart = source === Source.Gateway ? ALL_HOLDERS : COLUMNS.region;
     const { messages } = receiversOf(source);
     const work: Work = {
@@ -197,8 +197,8 @@ export class Resolver {
     if (routes.size > 0) set.routes = [...routes.values()];
     // Regions in optimistic mode get messages without any matching row.
     if (hasHolder(work.receivers, InterestKind.Gateway)) {
-      if (source === Source.PrefixedResponse) addRegionsOfResponse(this.host, work);
-      else addRegions(this.host, work);
+      if (source === Source.PrefixedResponse) addRegionsOfResponse(this.core, work);
+      else addRegions(this.core, work);
     }
     if (source === Source.Local && isSystemSubject(buf, from, to)) this.#addSystemServices(work);
     set.weight = Math.max(0, this.#matched.length + Math.floor(weightOfTargets(set)) - USUAL_WEIGHT);
@@ -209,7 +209,7 @@ export class Resolver {
    *  interest in these subjects. */
   #addSystemServices(work: Work): void {
     const { account, set, buf, from, to } = work;
-    const { system } = this.host;
+    const { system } = this.core;
     for (const handler of system.localOnly(account, buf, from, to)) importsOf(set).handlers.push(handler);
     const service = system.service(account, buf, from, to);
     if (service === undefined) return;
@@ -221,7 +221,7 @@ export class Resolver {
 
   /** Adds the rows of one group to the set. */
   #addRows(group: number, work: Work): void {
-    const { store } = this.host;
+    const { store } = this.core;
     const queue = store.groupQueue(group);
     const holder = store.groupClass(group);
     if (queue === 0 && hasHolder(RECEIVERS.region.interest, holder)) work.set.isAdvertised = true;
@@ -241,7 +241,7 @@ export class Resolver {
   }
 
   #addClient(work: Work, id: number, queue: number): void {
-    const subscription: Subscription | undefined = this.host.subscriptions.get(id);
+    const subscription: Subscription | undefined = this.core.subscriptions.get(id);
     if (subscription === undefined || !this.#mayReceive(subscription, work)) return;
     if (queue === 0) work.set.plain.push(subscription);
     else if (subscription.session !== work.except) this.#groupOf(work, queue).members.push(subscription);
@@ -256,7 +256,7 @@ export class Resolver {
 
   /** Adds another server of this cluster. */
   #addRoute(work: Work, owner: number, queue: number, weight: number): void {
-    const { routes } = this.host;
+    const { routes } = this.core;
     const source = routes.source(owner);
     if (source === undefined || source.session.closing !== null) return;
     const { session, origin } = source;
@@ -280,7 +280,7 @@ export class Resolver {
     // The weight is 0 while the leaf node is disconnected.
     if (weight === 0 || isSkipped(target, work.except)) return;
     const { groups } = target.session.rights;
-    const name = this.host.queues.bytes(queue);
+    const name = this.core.queues.bytes(queue);
     if (!groups.isOpen && check(there, (buf, from, to) => groups.deniesGroup(buf, from, to, name))) return;
     this.#groupOf(work, queue).leafs.push({ target, weight, origin: target.session.originKey });
   }
@@ -292,20 +292,20 @@ export class Resolver {
     if (!session.isServed(subscription)) return false;
     const { out } = session;
     if (out.isOpen) return true;
-    const name = queue === 0 ? null : this.host.queues.bytes(queue);
+    const name = queue === 0 ? null : this.core.queues.bytes(queue);
     return check(work, (buf, from, to) => out.allowsMessage(buf, from, to, name));
   }
 
   /** Adds a row of an import or internal subscription. */
   #addImport(work: Work, holder: number, row: number, queue: number): void {
-    const { store, traffic } = this.host;
+    const { store, traffic } = this.core;
     const tag = store.rowTag(row);
     if (holder === InterestKind.Internal) this.#addInternal(work.set, tag);
     else if (holder !== InterestKind.Service) this.#addImported(work, tag, queue, store.rowWeight(row));
     else {
       const service = traffic.service(tag);
       if (service === undefined) return;
-      const isForSystem = this.host.isSystem(service.exporter);
+      const isForSystem = this.core.isSystem(service.exporter);
       if (isForSystem && isAnsweredInAccount(work.buf, work.from, work.to)) return;
       addService(work, service);
     }
@@ -316,12 +316,12 @@ export class Resolver {
       importsOf(set).answers = true;
       return;
     }
-    const handler = this.host.system.handler(tag);
+    const handler = this.core.system.handler(tag);
     if (handler !== undefined) importsOf(set).handlers.push(handler);
   }
 
   #addImported(work: Work, tag: number, queue: number, weight: number): void {
-    const shadow = this.host.traffic.shadows.get(tag);
+    const shadow = this.core.traffic.shadows.get(tag);
     if (shadow === undefined) return;
     const subject = upsert(work.renamed, shadow.import, () => {
       const local = shadow.import.localOf(work.buf, work.from, work.to);
@@ -333,7 +333,7 @@ export class Resolver {
     const there = { ...work, buf: subject, from: 0, to: subject.length };
     if (shadow.holder !== InterestKind.Client)
       return this.#addImportedLeaf(there, work, shadow.whose, queue, weight);
-    const subscription = this.host.subscriptions.get(shadow.whose);
+    const subscription = this.core.subscriptions.get(shadow.whose);
     if (subscription === undefined || !this.#mayReceive(subscription, there)) return;
     const more = importsOf(work.set);
     if (queue === 0) more.clients.push({ subscription, subject });
@@ -357,7 +357,7 @@ export class Resolver {
 
   /** Returns the leaf node's target, or null if it has disconnected or may not receive this subject. */
   #leafTarget(work: Work, id: number, isImported: boolean): LeafTarget | null {
-    const session = this.host.leaf(id);
+    const session = this.core.leaf(id);
     if (session?.ready !== true || session.closing !== null) return null;
     if (!check(work, (buf, from, to) => session.maySend(buf, from, to))) return null;
     return { session, isImported, plain: false, chosenBy: NO_NAMES, chosenBytes: 0 };
@@ -365,7 +365,7 @@ export class Resolver {
 
   #groupOf({ groups }: Work, queue: number): QueueTarget {
     return upsert(groups, queue, () => ({
-      name: this.host.queues.bytes(queue),
+      name: this.core.queues.bytes(queue),
       members: [],
       routes: [],
       leafs: [],

@@ -6,7 +6,7 @@ import type { Frame } from "../../../protocol/frame.ts";
 import { TRACE_DISABLED } from "../../../protocol/subject-headers.ts";
 import type { Subscription } from "../../client/subscriptions.ts";
 import type { MessageView } from "../delivery/message-view.ts";
-import { MessageWriter, type WriterHost } from "../delivery/message-writer.ts";
+import { MessageWriter, type WriterCore } from "../delivery/message-writer.ts";
 import type { GatewayTarget, LeafTarget, RouteTarget } from "../receivers/targets.ts";
 import { HeaderCopy, moved } from "./header-copy.ts";
 import { DESTINATION, HOP, NOT_SENT, NOT_TRACED_THERE, nameOf, TRACE_PROTO, type Trace } from "./trace.ts";
@@ -30,9 +30,9 @@ export class TraceWriter extends MessageWriter {
   constructor(
     private readonly trace: Trace,
     private readonly names: TraceNames,
-    host: WriterHost,
+    core: WriterCore,
   ) {
-    super(host);
+    super(core);
     this.traceOnly = trace.only;
   }
 

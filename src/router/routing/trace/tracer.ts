@@ -7,7 +7,7 @@ import type { Millis } from "../../../lib/clock.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import type { Subscription } from "../../client/subscriptions.ts";
 import { Deliverer } from "../delivery/delivery.ts";
-import type { RoutingHost } from "../receivers/host.ts";
+import type { RoutingCore } from "../receivers/core.ts";
 import type { Sender } from "../receivers/sender.ts";
 import { Trace } from "./trace.ts";
 import { TraceWriter, UntracedWriter } from "./trace-writer.ts";
@@ -21,33 +21,33 @@ export interface TracePublisher {
 type Deliver = (delivery: Deliverer | null) => void;
 
 export class Tracer {
-  constructor(private readonly host: RoutingHost & { readonly system: TracePublisher }) {}
+  constructor(private readonly core: RoutingCore & { readonly system: TracePublisher }) {}
 
   /** Traces a message whose header has a trace destination. `sent` is the message as received, `frame` the
    *  same message after its account's mappings. The sender's session has checked its permissions for the
    *  destination. */
   run(sent: Frame, frame: Frame, from: Sender, now: Millis, deliver: Deliver): void {
-    const { host } = this;
-    const trace = new Trace(sent, from, host.accounts.text(sent.account), now);
+    const { core } = this;
+    const trace = new Trace(sent, from, core.accounts.text(sent.account), now);
     if (frame !== sent) trace.mapped(textOf(frame.buf, frame.subjectFrom, frame.subjectTo));
     if (trace.destination.length === 0) return deliver(null);
     if (trace.isOff) return deliver(this.untraced());
-    if (trace.isReserved(host.isSystem(sent.account))) {
+    if (trace.isReserved(core.isSystem(sent.account))) {
       if (from.kind === Kind.Client) from.denied("Publish to", textOf(trace.destination));
       return;
     }
     if (!trace.isValid || trace.isObsolete) return trace.only ? undefined : deliver(this.untraced());
     const names = {
-      queueName: (queue: number) => host.queues.text(queue),
-      subscriptionSubject: (subscription: Subscription) => textOf(host.subscriptions.subject(subscription)),
+      queueName: (queue: number) => core.queues.text(queue),
+      subscriptionSubject: (subscription: Subscription) => textOf(core.subscriptions.subject(subscription)),
     };
-    deliver(new Deliverer(host.random, new TraceWriter(trace, names, host), host.clashes));
-    host.system.traced(trace);
+    deliver(new Deliverer(core.random, new TraceWriter(trace, names, core), core.clashes));
+    core.system.traced(trace);
   }
 
   /** Returns a Deliverer for one message that has a trace destination, but is not traced here. */
   untraced(): Deliverer {
-    const { host } = this;
-    return new Deliverer(host.random, new UntracedWriter(host), host.clashes);
+    const { core } = this;
+    return new Deliverer(core.random, new UntracedWriter(core), core.clashes);
   }
 }

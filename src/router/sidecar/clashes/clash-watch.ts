@@ -7,7 +7,7 @@ import { CLASH_MILLIS } from "../../../lib/limits.ts";
 import { regionOf } from "../../../lib/region-name.ts";
 import type { GatewayRemotes } from "../../gateway/remotes.ts";
 import type { LeafRemotes } from "../../leaf/remotes.ts";
-import type { RoutingHost } from "../../routing/receivers/host.ts";
+import type { RoutingCore } from "../../routing/receivers/core.ts";
 import type { ReportedClash } from "../failover/status.ts";
 import { type Clash, STANDINGS } from "./clash.ts";
 import { type NameClashes, shownName } from "./name-clashes.ts";
@@ -25,7 +25,7 @@ const LISTED_MILLIS: Millis = 3_600_000;
 const DROPPING_MILLIS: Millis = 600_000;
 const LISTED_COUNT_MAX = 20;
 
-interface ClashContext extends Pick<RoutingHost, "accounts" | "outbounds" | "now"> {
+interface ClashCore extends Pick<RoutingCore, "accounts" | "outbounds" | "now"> {
   readonly clashes: NameClashes;
   readonly remotes: GatewayRemotes | null;
   readonly leafs: { readonly remotes: LeafRemotes } | null;
@@ -37,7 +37,7 @@ export class ClashWatch {
   #unreported: Iterator<ReportedClash, void> | null = null;
   #nextAt: Millis = 0;
 
-  constructor(private readonly core: ClashContext) {}
+  constructor(private readonly core: ClashCore) {}
 
   tick(now: Millis): void {
     if (now < this.#nextAt) return;

@@ -18,7 +18,7 @@ import { type JetStreamName, jetStreamNameOf } from "../../../protocol/subject/j
 import { ackSubjectAt, afterPrefixes } from "../../../protocol/subject/reserved.ts";
 import type { GatewaySession } from "../../gateway/session.ts";
 import type { Clashes } from "../../routing/receivers/clashes.ts";
-import type { RoutingHost } from "../../routing/receivers/host.ts";
+import type { RoutingCore } from "../../routing/receivers/core.ts";
 import type { TargetSet } from "../../routing/receivers/targets.ts";
 import { Clash, type Serving, type Standing } from "./clash.ts";
 
@@ -35,7 +35,7 @@ export class NameClashes implements Clashes {
   #count = 0;
 
   constructor(
-    private readonly host: RoutingHost,
+    private readonly core: RoutingCore,
     readonly ownRegion: string,
   ) {}
 
@@ -59,12 +59,12 @@ export class NameClashes implements Clashes {
   dropsDelivery({ account, buf, replyFrom, replyTo }: Frame, connection: GatewaySession): boolean {
     const clash = this.ofReply(account, buf, replyFrom, replyTo);
     if (clash === undefined || !clash.blocks(connection.gateway)) return false;
-    clash.usedAt = clash.droppedAt = this.host.now();
+    clash.usedAt = clash.droppedAt = this.core.now();
     connection.counters[Count.NameClash]!++;
     // Allocates only for the first drop of a connection.
     if (!this.dropped.has(connection)) this.dropped.set(connection, new Map());
     const counts = this.dropped.get(connection)!;
-    const name = this.host.accounts.text(account);
+    const name = this.core.accounts.text(account);
     counts.set(name, (counts.get(name) ?? 0) + 1);
     return true;
   }
@@ -94,7 +94,7 @@ export class NameClashes implements Clashes {
   /** Extends or expires the claims of each clash, and removes the clashes that no longer block any region. */
   review(now: Millis, isDown: (account: string, region: string) => boolean): void {
     for (const [name, clashes] of this.accounts) {
-      const account = this.host.accounts.idOf(name);
+      const account = this.core.accounts.idOf(name);
       for (const [pattern, clash] of clashes) {
         if (now < clash.reviewAt) continue;
         const serving = this.#serving(account, clash.name);
@@ -110,7 +110,7 @@ export class NameClashes implements Clashes {
   }
 
   #find(account: number, { pattern }: JetStreamName): Clash | undefined {
-    return this.#count === 0 ? undefined : this.accounts.get(this.host.accounts.text(account))?.get(pattern);
+    return this.#count === 0 ? undefined : this.accounts.get(this.core.accounts.text(account))?.get(pattern);
   }
 
   /** Adds a claim for each serving region to the name's clash, and returns the clash; null if the name has
@@ -124,9 +124,9 @@ export class NameClashes implements Clashes {
   /** Creates a clash. If the limits are reached, the clash is returned but not stored. */
   #add(account: number, name: JetStreamName): Clash {
     const clash = new Clash(name, this.ownRegion);
-    const key = this.host.accounts.text(account);
+    const key = this.core.accounts.text(account);
     const clashes = this.accounts.get(key) ?? new Map<string, Clash>();
-    if (this.host.hasAccount(account) && this.#count < CLASHES_MAX && clashes.size < ACCOUNT_CLASHES_MAX) {
+    if (this.core.hasAccount(account) && this.#count < CLASHES_MAX && clashes.size < ACCOUNT_CLASHES_MAX) {
       this.accounts.set(key, clashes.set(name.pattern, clash));
       this.#count++;
     }
@@ -135,17 +135,17 @@ export class NameClashes implements Clashes {
 
   #claim(account: number, clash: Clash, claims: Serving, until?: Millis): void {
     const known = clash.claims.size;
-    for (const [region, standing] of claims) clash.claim(region, standing, this.host.now(), until);
+    for (const [region, standing] of claims) clash.claim(region, standing, this.core.now(), until);
     if (clash.claims.size > known) clash.reviewAt = 0;
     const isChanged = clash.decide();
     if (isChanged && account !== 0 && this.#find(account, clash.name) === clash)
-      this.host.generations.bump(account);
+      this.core.generations.bump(account);
   }
 
   /** Returns the regions that have exactly the subscription for this name. The region that owns `newRow`
    *  comes last. */
   #serving(account: number, { pattern }: JetStreamName, newRow = 0): Serving {
-    const { store, outbounds } = this.host;
+    const { store, outbounds } = this.core;
     const serving = new Map<string, Standing>();
     const node = store.node(account, Buffer.from(pattern, "latin1"), 0, pattern.length);
     if (node === 0) return serving;

@@ -10,8 +10,8 @@ import type { Millis } from "../../../lib/clock.ts";
 import { areInOtherPairs } from "../../../lib/pair-name.ts";
 import { arePeers, namesServer, regionOf } from "../../../lib/region-name.ts";
 import type { HubSession } from "../../leaf/hub-session.ts";
+import type { FailoverCore } from "./core.ts";
 import type { Election } from "./election.ts";
-import type { FailoverHost } from "./host.ts";
 import type { Claim, Hub } from "./hub.ts";
 import { FAILOVER_TIMEOUT_MILLIS, HEARTBEAT_MILLIS, SUSPECT_MILLIS } from "./times.ts";
 
@@ -25,7 +25,7 @@ const WITHDRAW_MILLIS: Millis = 500;
 
 export class Conflicts {
   constructor(
-    private readonly host: FailoverHost,
+    private readonly core: FailoverCore,
     private readonly election: Election,
     private readonly hubs: ReadonlyMap<HubSession, Hub>,
   ) {}
@@ -54,10 +54,10 @@ export class Conflicts {
    *  region keeps only one connection for each gateway name, and that connection must lead to the conflicting
    *  server, which forwards, not to us. */
   redirectRegions(): void {
-    const { name } = this.host;
+    const { name } = this.core;
     const isOther = ({ isAdmitted, conflict }: Hub): boolean => !isAdmitted && conflict?.gateway !== name;
     if (this.problem === null || this.hubs.values().some(isOther)) return;
-    for (const inbound of this.host.inbounds()) inbound.close("Cluster Name Conflict");
+    for (const inbound of this.core.inbounds()) inbound.close("Cluster Name Conflict");
   }
 
   /** The configuration error, with advice, if every account is blocked by a conflicting server; otherwise
@@ -78,7 +78,7 @@ export class Conflicts {
 
   /** The accounts that wait until another pair of our region stops forwarding them. */
   withOtherPairs(): { readonly account: string; readonly reason: string }[] {
-    const { name } = this.host;
+    const { name } = this.core;
     return [...this.hubs.values()].flatMap(({ session, conflict }) => {
       if (conflict === null || !areInOtherPairs(name, conflict.gateway)) return [];
       const reason = `"${conflict.gateway}" still forwards this account, so "${name}" does not`;
@@ -115,11 +115,11 @@ export class Conflicts {
       return;
     }
     const { session } = hub;
-    const own = this.host.name;
+    const own = this.core.name;
     const who = gateway === own ? `Another server named "${own}"` : `"${gateway}"`;
     const fact = `${who} forwards the messages of this cluster`;
     // Clustered Isthmus servers share a gateway name on purpose, and reach the hub through one of them.
-    const isIntended = gateway === own && this.host.isClustered();
+    const isIntended = gateway === own && this.core.isClustered();
     const region = namesServer(own) || !namesServer(gateway) ? stemOf(own) : regionOf(gateway);
     const advice = arePeers(own, gateway)
       ? "stop one of the three sidecars of this region"
@@ -128,7 +128,7 @@ export class Conflicts {
       isIntended || areInOtherPairs(own, gateway) ? null : `${fact}, so this server forwards none: ${advice}`;
     const isNew =
       problem !== null && this.hubs.values().every(({ conflict }) => conflict?.problem !== problem);
-    if (isNew) this.host.log.error(problem, { kind: "leaf", account: session.options.account });
+    if (isNew) this.core.log.error(problem, { kind: "leaf", account: session.options.account });
     hub.conflict = { gateway, seenAt: now, problem };
     session.host.remotes.standsBy(session, problem ?? fact, now);
   }

@@ -1,5 +1,5 @@
 // Decides which sidecar forwards the messages between a cluster and the other regions. If two did, each
-// message would arrive twice, or loop. This file is the folder's entry point, and host.ts lists what it needs
+// message would arrive twice, or loop. This file is the folder's entry point, and core.ts lists what it needs
 // from the server.
 //
 // A connection to the cluster forwards when three things hold:
@@ -41,13 +41,13 @@ import { base62 } from "../../../lib/random.ts";
 import { namesServer } from "../../../lib/region-name.ts";
 import type { HubEvents, HubSession } from "../../leaf/hub-session.ts";
 import { Conflicts } from "./conflicts.ts";
+import type { FailoverCore } from "./core.ts";
 import { Election } from "./election.ts";
 import { Fencing } from "./fence.ts";
-import type { FailoverHost } from "./host.ts";
 import { Hub, type MacKeys } from "./hub.ts";
 import { Pair } from "./pair.ts";
 
-export type { FailoverHost, Pair };
+export type { FailoverCore, Pair };
 
 const KEY_CHARACTERS = 32;
 const REVIEW_MILLIS: Millis = 50;
@@ -66,17 +66,17 @@ export class Failover implements HubEvents, MacKeys {
   #reviewedAt: Millis = 0;
   #key = "";
 
-  constructor(private readonly host: FailoverHost) {
-    const election = new Election(host.name, host.core.now());
+  constructor(private readonly core: FailoverCore) {
+    const election = new Election(core.name, core.now());
     this.#election = election;
-    this.#fencing = new Fencing(host, election, () => this.pair?.stepSoon());
-    this.conflicts = new Conflicts(host, election, this.hubs);
-    this.pair = namesServer(host.name) ? new Pair(host, election, this.#fencing, this) : null;
+    this.#fencing = new Fencing(core, election, () => this.pair?.stepSoon());
+    this.conflicts = new Conflicts(core, election, this.hubs);
+    this.pair = namesServer(core.name) ? new Pair(core, election, this.#fencing, this) : null;
   }
 
   /** The key for our MACs. It is random, and changes with each start of the process. */
   get key(): string {
-    this.#key ||= base62(this.host.core.random, KEY_CHARACTERS);
+    this.#key ||= base62(this.core.random, KEY_CHARACTERS);
     return this.#key;
   }
 
@@ -88,9 +88,9 @@ export class Failover implements HubEvents, MacKeys {
   // ---- called by connections to the cluster ----
 
   loggedIn(session: HubSession, now: Millis): void {
-    const hub = new Hub(session, this, this.host.core.random);
+    const hub = new Hub(session, this, this.core.random);
     this.hubs.set(session, hub);
-    hub.regions = this.host.regionHashes(session.account);
+    hub.regions = this.core.regionHashes(session.account);
     if (hub.regions.length > 0) {
       this.#unsettled.add(hub);
       hub.probe(now);
@@ -138,12 +138,12 @@ export class Failover implements HubEvents, MacKeys {
   /** Call it when a region connects or disconnects, or a reload changes the list of regions. */
   regionsChanged(): void {
     for (const [{ account, ready }, hub] of this.hubs) {
-      const regions = this.host.regionHashes(account);
+      const regions = this.core.regionHashes(account);
       if (regions.join() === hub.regions.join()) continue;
       hub.regions = regions;
       if (!ready) continue;
       hub.show(hub.term ?? 0);
-      hub.probe(this.host.core.now());
+      hub.probe(this.core.now());
     }
   }
 
@@ -162,10 +162,10 @@ export class Failover implements HubEvents, MacKeys {
    *  election, so this method also activates the connection. tick() repeats the call until the connection
    *  forwards and has no rival. */
   #review(hub: Hub, now: Millis): void {
-    const { pair, host } = this;
+    const { pair, core } = this;
     const { session, fence } = hub;
     if (!hub.isAdmitted) {
-      if (!this.conflicts.admits(hub, now) || (pair === null && host.awaitsImports(session, now))) return;
+      if (!this.conflicts.admits(hub, now) || (pair === null && core.awaitsImports(session, now))) return;
       hub.isAdmitted = true;
       hub.conflict = null;
       pair?.cluster.add(hub, now);

@@ -6,8 +6,8 @@
 import { assert } from "../../../lib/assert.ts";
 import { type Millis, NEVER } from "../../../lib/clock.ts";
 import { Echo } from "../../leaf/hub-session.ts";
+import type { FailoverCore } from "./core.ts";
 import type { Election } from "./election.ts";
-import type { FailoverHost } from "./host.ts";
 import { type Claim, type Hub, isCredible } from "./hub.ts";
 import { FAILOVER_TIMEOUT_MILLIS, FORGET_MILLIS, HEARTBEAT_MILLIS, SUSPECT_MILLIS } from "./times.ts";
 
@@ -28,7 +28,7 @@ export class Fencing {
 
   /** `done` is called when the fence of a connection has ended. */
   constructor(
-    private readonly host: FailoverHost,
+    private readonly core: FailoverCore,
     private readonly election: Election,
     private readonly done: () => void,
   ) {}
@@ -57,7 +57,7 @@ export class Fencing {
     if (fence.term !== term) this.#fenceFirst(hub, rivals, now);
     else if (session.ready && rivals.length > 0) this.#fenceAgain(hub, rivals, now);
     if (!session.ready && (fence.term !== term || fence.latest.running > 0)) return;
-    if (!session.ready && this.host.awaitsImports(session, now)) return;
+    if (!session.ready && this.core.awaitsImports(session, now)) return;
     const takesOver = !session.ready && (replaced !== null || hub.wasClaimed);
     this.#withhold(
       hub,
@@ -138,7 +138,7 @@ export class Fencing {
       // A fence may wait in a queue, so this is checked again just before its login. A late fence must not
       // close a connection that the rival has opened since.
       const isNeeded = (): boolean =>
-        this.election.role === "active" && !this.#isDisconnected(hub, target, this.host.core.now());
+        this.election.role === "active" && !this.#isDisconnected(hub, target, this.core.now());
       host.remotes.fence(entry, { seat: target.presence, isNeeded }, (hasLoggedIn) => {
         target.isFenced ||= hasLoggedIn;
         if (--latest.running === 0) this.done();

@@ -10,11 +10,11 @@ import type { GatewayInbound } from "../../gateway/inbound.ts";
 import type { HubSession } from "../../leaf/hub-session.ts";
 import { BacklogCheck } from "./backlog-check.ts";
 import { Cluster } from "./cluster.ts";
+import type { FailoverCore } from "./core.ts";
 import { Drain, drop } from "./drain.ts";
 import type { Election, Situation } from "./election.ts";
 import type { Fencing } from "./fence.ts";
 import { type HeartbeatState, readHeartbeat } from "./heartbeat.ts";
-import type { FailoverHost } from "./host.ts";
 import type { Hub, MacKeys, PresenceEvent } from "./hub.ts";
 import { LeafLogins } from "./leaf-logins.ts";
 import { PeerLinks, type PeerSession } from "./peer-links.ts";
@@ -59,14 +59,14 @@ export class Pair {
   #stoodDownAt: Millis = NEVER;
 
   constructor(
-    private readonly host: FailoverHost,
+    private readonly core: FailoverCore,
     readonly election: Election,
     private readonly fencing: Fencing,
     private readonly owner: MacKeys & { readonly hubs: ReadonlyMap<HubSession, Hub> },
   ) {
     this.cluster = new Cluster(election, () => this.stepSoon());
-    this.#ownReach = new OwnReach(host, this.cluster);
-    this.#reporter = new Reporter(election, host.log);
+    this.#ownReach = new OwnReach(core, this.cluster);
+    this.#reporter = new Reporter(election, core.log);
   }
 
   start(now: Millis): void {
@@ -78,7 +78,7 @@ export class Pair {
   }
 
   get status(): PairStatus {
-    return this.#reporter.status(this.#reach, this.host.core.now());
+    return this.#reporter.status(this.#reach, this.core.now());
   }
 
   get isForwarding(): boolean {
@@ -95,14 +95,14 @@ export class Pair {
    *  probed. */
   get mayBeReplaced(): boolean {
     if (!this.isForwarding) return this.#drain !== null;
-    const now = this.host.core.now();
+    const now = this.core.now();
     return this.deadline === NEVER ? this.election.isProbed(now) : this.election.hadPeerAt(now);
   }
 
   /** The configured regions and accounts that the peer has connected and this server has not; null without a
    *  recent heartbeat. A down account is listed unless the peer reports that it is down there too. */
   get behindPeer(): { readonly regions: readonly string[]; readonly accounts: readonly string[] } | null {
-    const peer = this.election.peer?.recentHeartbeat(this.host.core.now()) ?? null;
+    const peer = this.election.peer?.recentHeartbeat(this.core.now()) ?? null;
     if (peer === null) return null;
     const reach = this.#reach;
     const down = this.#downAccounts(reach);
@@ -117,7 +117,7 @@ export class Pair {
    *  because this server is not active or gets no heartbeats. */
   checkBacklog(cause: PlannedCause, now: Millis): BacklogCheck | null {
     if (!this.isForwarding || this.election.peer?.recentHeartbeat(now) == null) return null;
-    return new BacklogCheck(linksToCheck(this.host, this.#forwardingHubs, cause), now);
+    return new BacklogCheck(linksToCheck(this.core, this.#forwardingHubs, cause), now);
   }
 
   /** Stands down, so that the standby takes over. Returns null, or why this server cannot yield. */
@@ -138,7 +138,7 @@ export class Pair {
     if (now >= this.#wakesAt - 1) this.#wakesAt = NEVER;
     const before = election.role;
     const heartbeat = election.peer?.recentHeartbeat(now) ?? null;
-    cluster.advanceTimers(election.awakeMillis(this.host.readUntil()), now);
+    cluster.advanceTimers(election.awakeMillis(this.core.readUntil()), now);
     const suspect = before === "standby" ? (heartbeat?.missing ?? []) : [];
     const seen = this.#situation(this.#ownReach.review(this.isForwarding, suspect, now), now);
     const event = election.step(seen);
@@ -182,14 +182,14 @@ export class Pair {
 
   /** Schedules a step. Several calls before that step result in only one. */
   stepSoon(millis: Millis = 0): void {
-    const now = this.host.core.now();
+    const now = this.core.now();
     const at = Math.max(now + millis, this.#pausesUntil);
     this.#scansAt = now;
     if (this.deadline === NEVER) return;
     this.deadline = Math.min(this.deadline, at);
     if (at >= this.#wakesAt) return;
     this.#wakesAt = at;
-    this.host.wakeIn(at - now);
+    this.core.wakeIn(at - now);
   }
 
   #roleChanged(before: RegionRole, now: Millis): void {
@@ -200,10 +200,10 @@ export class Pair {
     // Until the connections are marked, monitoring would report their accounts as down.
     if (role === "standby") this.cluster.standBy(now);
     // Close clients and leaf nodes without -ERR: some client libraries would not reconnect after one.
-    if (role === "standby") for (const each of this.host.downstream()) each.close("Standby");
+    if (role === "standby") for (const each of this.core.downstream()) each.close("Standby");
     if (before === "active" || role === "active") {
       this.#dropStaleInbounds(before, now);
-      for (const session of this.host.inbounds()) session.roleChanged();
+      for (const session of this.core.inbounds()) session.roleChanged();
     }
     this.stepSoon();
   }
@@ -217,7 +217,7 @@ export class Pair {
     const isBack = role === "active";
     const isPongDue = isBack && (before === "standby" || now - this.#stoodDownAt >= SUSPECT_MILLIS);
     if (!isBack) this.#stoodDownAt = now;
-    for (const session of [...this.host.inbounds()]) {
+    for (const session of [...this.core.inbounds()]) {
       if (session.disconnectedAt !== NEVER || (isPongDue && !session.isSynced)) drop(session);
       else if (!isBack && session.ready && !arePeers(name, session.gateway)) session.sync();
     }
@@ -229,11 +229,11 @@ export class Pair {
   #standDown(now: Millis): void {
     const { cause, isYielding } = this.election;
     // When stopping, do not reconnect: the stop would interrupt the new connections' handshakes.
-    if (cause === "stop") this.host.hubRemotes()?.stop();
-    if (isYielding) this.#drain = new Drain(linksToDrain(this.host, this.#forwardingHubs), now);
+    if (cause === "stop") this.core.hubRemotes()?.stop();
+    if (isYielding) this.#drain = new Drain(linksToDrain(this.core, this.#forwardingHubs), now);
     this.cluster.standDown(isYielding, now);
     if (isYielding) return;
-    for (const session of this.host.outbounds().filter(({ isRegionPeer }) => !isRegionPeer)) drop(session);
+    for (const session of this.core.outbounds().filter(({ isRegionPeer }) => !isRegionPeer)) drop(session);
   }
 
   get #forwardingHubs(): HubSession[] {
@@ -256,19 +256,19 @@ export class Pair {
    *  that is down. */
   #downAccounts({ accountsDown }: Reach): string[] {
     const down = accountsDown === 0 ? [] : this.#ownReach.downAccounts(this.isForwarding);
-    return [...this.host.accountsWithoutRemote(), ...down];
+    return [...this.core.accountsWithoutRemote(), ...down];
   }
 
   #situation(reach: Reach, now: Millis): Situation {
     const paused = this.cluster.pausedHubs(now);
     return {
       now,
-      readUntil: this.host.readUntil(),
+      readUntil: this.core.readUntil(),
       reach,
       lastingReach: withAccountsUp(reach, paused.length),
       isForwarding: this.isForwarding && this.cluster.isForwarding,
       isDraining: this.#drain !== null,
-      loginsAdvancedAt: this.host.hubRemotes()?.logins?.advancedAt ?? Number.NEGATIVE_INFINITY,
+      loginsAdvancedAt: this.core.hubRemotes()?.logins?.advancedAt ?? Number.NEGATIVE_INFINITY,
       downAccounts: () => this.#ownReach.downAccounts(this.isForwarding, paused),
       hasPresence: (isAuthor) => this.cluster.hasPresence(isAuthor),
       isPresenceGone: (gateway) => this.cluster.isPresenceGone(gateway),
@@ -276,17 +276,17 @@ export class Pair {
   }
 
   #state(reach: Reach, now: Millis): HeartbeatState {
-    const { election, host } = this;
+    const { election, core } = this;
     const { term, cause, isYielding } = election;
     // Keep reporting "active" until the drain ends, because the peer takes over as soon as it reads another
     // role.
     const role = this.#drain === null ? election.role : "active";
-    const { report } = host.clashes;
+    const { report } = core.clashes;
     const clashes = role === "active" && report.length > 0 ? { clashes: report } : {};
     const damping = election.damping.report(now);
     const reports = { ...clashes, ...(damping.length > 0 ? { damping } : {}), ...this.#downFields(reach) };
-    const own = { peer: election.pairedWith(now), rules: host.rulesDigest(), key: this.owner.key };
-    return { role, term, cause, isYielding, ...own, ...reach, ...host.login(), ...reports };
+    const own = { peer: election.pairedWith(now), rules: core.rulesDigest(), key: this.owner.key };
+    return { role, term, cause, isYielding, ...own, ...reach, ...core.login(), ...reports };
   }
 
   /** Returns the heartbeat's fields `down` and `alsoDown`. `down` is omitted if no account is up, because
@@ -322,7 +322,7 @@ export class Pair {
   /** Handles a heartbeat. `value` is parsed JSON that has not been validated; an invalid value closes the
    *  connection. */
   onHeartbeat(session: PeerSession, value: unknown, now: Millis): void {
-    const { election, host, owner } = this;
+    const { election, core, owner } = this;
     const { gateway } = session;
     const heartbeat = readHeartbeat(value);
     if (typeof heartbeat === "string") {
@@ -332,8 +332,8 @@ export class Pair {
     const before = election.peer?.name === gateway ? election.peer.heartbeat : null;
     const kind = this.#links.onHeartbeat(session, heartbeat, Math.max(election.since, now - SUSPECT_MILLIS));
     if (kind === null || !election.onHeartbeat(gateway, heartbeat, now)) return;
-    if (before?.key !== heartbeat.key) host.core.replyKeys.learn(replyKeyOf(heartbeat.key));
-    if (election.role !== "active") host.clashes.onReport(heartbeat.clashes ?? [], now);
+    if (before?.key !== heartbeat.key) core.replyKeys.learn(replyKeyOf(heartbeat.key));
+    if (election.role !== "active") core.clashes.onReport(heartbeat.clashes ?? [], now);
     if (before?.key !== owner.keyOf(gateway)) for (const hub of owner.hubs.values()) hub.verifyAgain();
     // Step at once only if the peer's role has changed. With a step for each heartbeat, a busy server would
     // never catch up with the peer's latest heartbeat.
@@ -353,7 +353,7 @@ export class Pair {
   /** Refuses a new client or leaf node if the peer is active, so that the client tries its next URL. */
   admit(session: Session): void {
     const { role, peer } = this.election;
-    if (role !== "standby" || peer?.claimsToForward(this.host.core.now()) !== true) return;
+    if (role !== "standby" || peer?.claimsToForward(this.core.now()) !== true) return;
     session.close("Standby", `Standby: "${peer.name}" is active`);
   }
 

@@ -7,7 +7,7 @@ import { UNREACHABLE_MILLIS } from "../../../wan/options.ts";
 import type { GatewayOutbound } from "../../gateway/outbound.ts";
 import type { LeafRemote } from "../../leaf/hub-session.ts";
 import type { Cluster } from "./cluster.ts";
-import type { FailoverHost } from "./host.ts";
+import type { FailoverCore } from "./core.ts";
 import type { Hub } from "./hub.ts";
 import { RETURN_MILLIS } from "./times.ts";
 
@@ -64,13 +64,13 @@ export class OwnReach {
   readonly #missedAt = new Map<string, Millis>();
 
   constructor(
-    private readonly host: FailoverHost,
+    private readonly core: FailoverCore,
     private readonly cluster: Cluster,
   ) {}
 
   measure(isForwarding: boolean): Reach {
     const accountsUp = this.cluster.respondingCount;
-    const isComplete = accountsUp === this.host.hubRemotes()?.ofAccounts.length;
+    const isComplete = accountsUp === this.core.hubRemotes()?.ofAccounts.length;
     const accountsDown = isComplete ? 0 : Math.max(0, this.#remotes(isForwarding).length - accountsUp);
     const { reaches, missing } = this.#regions();
     return { reaches, missing, accountsUp, accountsDown };
@@ -89,7 +89,7 @@ export class OwnReach {
   review(isForwarding: boolean, suspect: readonly string[], now: Millis): Reach {
     for (const [region, at] of this.#missedAt) if (now - at >= RETURN_MILLIS) this.#missedAt.delete(region);
     const isNew = (region: string): boolean => suspect.includes(region) && !this.#suspect.includes(region);
-    for (const one of this.host.outbounds()) if (isNew(regionOf(one.gateway))) one.sync();
+    for (const one of this.core.outbounds()) if (isNew(regionOf(one.gateway))) one.sync();
     this.#suspect = suspect;
     const reach = this.measure(isForwarding);
     for (const region of reach.missing) this.#missedAt.set(region, now);
@@ -100,21 +100,21 @@ export class OwnReach {
    *  standby's connection to it does not count at once. The region stays in neither list until it has
    *  answered our PING and has been connected for RETURN_MILLIS. */
   #regions(): Pick<Reach, "reaches" | "missing"> {
-    const { host } = this;
-    const since = host.core.now() - UNREACHABLE_MILLIS;
-    const accepted = [...host.inbounds()].filter(
+    const { core } = this;
+    const since = core.now() - UNREACHABLE_MILLIS;
+    const accepted = [...core.inbounds()].filter(
       ({ ready, disconnectedAt }) => ready && disconnectedAt > since,
     );
     const isConnected = (one: GatewayOutbound): boolean =>
       one.confirmed && !one.isUnreachable && accepted.some(({ gateway }) => gateway === one.gateway);
-    const connected = host.outbounds().filter(isConnected);
+    const connected = core.outbounds().filter(isConnected);
     const reached = this.#reachedBy(connected);
     const answered =
       this.#suspect.length === 0 ? [] : this.#reachedBy(connected.filter((one) => one.isSynced));
     const isConfirmed = (name: string): boolean =>
       !this.#suspect.includes(name) || (answered.includes(name) && !this.#missedAt.has(name));
-    const regions = new Set(host.configuredGateways().map(regionOf));
-    regions.delete(regionOf(host.name));
+    const regions = new Set(core.configuredGateways().map(regionOf));
+    regions.delete(regionOf(core.name));
     return {
       reaches: [...regions].filter((name) => reached.includes(name) && isConfirmed(name)),
       missing: [...regions].filter((name) => !reached.includes(name)),
@@ -124,17 +124,17 @@ export class OwnReach {
   /** Returns the regions that these connections reach. Either all of a region's gateways must be connected,
    *  or at least one that wants messages. A connection to the region's standby alone is not enough. */
   #reachedBy(connected: readonly GatewayOutbound[]): readonly string[] {
-    const down = this.host.dialedGateways().filter((name) => connected.every((one) => one.gateway !== name));
+    const down = this.core.dialedGateways().filter((name) => connected.every((one) => one.gateway !== name));
     const incomplete = new Set(down.map(regionOf));
     return connected
-      .filter((one) => !incomplete.has(regionOf(one.gateway)) || this.host.wantsMessages(one))
+      .filter((one) => !incomplete.has(regionOf(one.gateway)) || this.core.wantsMessages(one))
       .map(({ gateway }) => regionOf(gateway));
   }
 
   /** The remotes that should be connected to the cluster. */
   #remotes(isForwarding: boolean): LeafRemote[] {
-    const newSince = isForwarding ? this.host.core.now() - NEW_ACCOUNT_MILLIS : NEVER;
-    const all = this.host.hubRemotes()?.ofAccounts ?? [];
+    const newSince = isForwarding ? this.core.now() - NEW_ACCOUNT_MILLIS : NEVER;
+    const all = this.core.hubRemotes()?.ofAccounts ?? [];
     const remotes = all.filter(({ everConnected, addedAt }) => everConnected || addedAt < newSince);
     return remotes.filter(({ options, state }) => !options.hub && state !== "disabled");
   }

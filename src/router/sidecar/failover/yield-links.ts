@@ -7,8 +7,8 @@ import { namesServer } from "../../../lib/region-name.ts";
 import type { GatewayOutbound } from "../../gateway/outbound.ts";
 import type { HubSession } from "../../leaf/hub-session.ts";
 import type { CheckedLink } from "./backlog-check.ts";
+import type { FailoverCore } from "./core.ts";
 import type { DrainedLink } from "./drain.ts";
-import type { FailoverHost } from "./host.ts";
 import type { PlannedCause } from "./status.ts";
 import {
   DRAIN_MILLIS,
@@ -22,15 +22,15 @@ import {
  *  operator's yield, which can be forced, waits for an untrusted region. Such a region could otherwise keep
  *  every reload from yielding. */
 export function linksToCheck(
-  host: FailoverHost,
+  core: FailoverCore,
   hubs: readonly HubSession[],
   cause: PlannedCause,
 ): CheckedLink[] {
   const isChecked = (session: GatewayOutbound): boolean =>
-    !leadsToStandby(host, session) && (cause === "yield" || !session.isUntrusted);
-  const outbounds = regionsOf(host).filter(isChecked);
+    !leadsToStandby(core, session) && (cause === "yield" || !session.isUntrusted);
+  const outbounds = regionsOf(core).filter(isChecked);
   const gateways = new Set(outbounds.map(({ gateway }) => gateway));
-  const inbounds = [...host.inbounds()].filter(({ ready, gateway }) => ready && gateways.has(gateway));
+  const inbounds = [...core.inbounds()].filter(({ ready, gateway }) => ready && gateways.has(gateway));
   const ofRegion = (session: Session, name: string) => ({
     session,
     name,
@@ -50,14 +50,14 @@ export function linksToCheck(
 /** Returns the links to drain during a yield. No server forwards during a drain, so a busy remote server gets
  *  extra time only if it is a trusted region's active server and has not been silent for long. The extra time
  *  ends if its standby replaces it. Our own cluster gets its usual time limit (rule 15). */
-export function linksToDrain(host: FailoverHost, hubs: readonly HubSession[]): DrainedLink[] {
+export function linksToDrain(core: FailoverCore, hubs: readonly HubSession[]): DrainedLink[] {
   const ofRegion = (session: GatewayOutbound): DrainedLink => {
     const mayBeBusy = !session.isUntrusted && !session.isOverdue;
-    const graceMillis = () => (mayBeBusy && !leadsToStandby(host, session) ? FAILOVER_TIMEOUT_MILLIS : 0);
+    const graceMillis = () => (mayBeBusy && !leadsToStandby(core, session) ? FAILOVER_TIMEOUT_MILLIS : 0);
     return { session, sendMillis: promptMillisOf(session), graceMillis };
   };
   return [
-    ...regionsOf(host).map(ofRegion),
+    ...regionsOf(core).map(ofRegion),
     ...hubs.map((session) => ({ session, sendMillis: HUB_PAUSE_MILLIS, graceMillis: () => 0 })),
   ];
 }
@@ -68,11 +68,11 @@ function promptMillisOf({ keepalive }: Session): Millis {
   return DRAIN_MILLIS + Math.min(keepalive.rttMillis, ROUND_TRIP_MILLIS_MAX);
 }
 
-function regionsOf(host: FailoverHost): GatewayOutbound[] {
-  return host.outbounds().filter(({ ready, isRegionPeer }) => ready && !isRegionPeer);
+function regionsOf(core: FailoverCore): GatewayOutbound[] {
+  return core.outbounds().filter(({ ready, isRegionPeer }) => ready && !isRegionPeer);
 }
 
 /** Whether the remote server is a standby, or is a silent sidecar that its peer has replaced. */
-function leadsToStandby(host: FailoverHost, session: GatewayOutbound): boolean {
-  return namesServer(session.gateway) && (session.isSuspect || !host.wantsMessages(session));
+function leadsToStandby(core: FailoverCore, session: GatewayOutbound): boolean {
+  return namesServer(session.gateway) && (session.isSuspect || !core.wantsMessages(session));
 }

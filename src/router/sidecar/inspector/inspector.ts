@@ -49,7 +49,7 @@ export interface InspectedAccount {
   readonly waitsSince: Millis;
 }
 
-interface InspectorContext {
+interface InspectorCore {
   readonly options: {
     readonly pairs?: { readonly dividedAccounts: ReadonlyMap<string, { readonly account: string }> };
   };
@@ -77,7 +77,7 @@ export class Inspector {
   /** Caches, by local account name, whether the rules let the account reach another region. */
   readonly #reaches = new Map<string, boolean>();
 
-  constructor(private readonly core: InspectorContext) {}
+  constructor(private readonly core: InspectorCore) {}
 
   /** The remote with `inspect: true`; null if none is configured. */
   get remote(): LeafRemote | null {

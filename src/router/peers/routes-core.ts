@@ -5,9 +5,9 @@ import type { Millis } from "../../lib/clock.ts";
 import type { AccountVolumes } from "../account-volumes.ts";
 import type { RouteSession } from "../route/session.ts";
 import type { Forwarder } from "../routing/forward.ts";
-import type { PeerContext } from "./context.ts";
+import type { PeerCore } from "./core.ts";
 
-export interface RoutesContext extends PeerContext {
+export interface RoutesCore extends PeerCore {
   readonly options: { readonly client: { readonly serverId: string } };
   readonly forwarder: Forwarder;
   readonly past: { readonly volumes: AccountVolumes };

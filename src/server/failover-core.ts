@@ -5,11 +5,11 @@ import type { Gateways } from "../router/peers/gateways.ts";
 import type { Leafs } from "../router/peers/leafs.ts";
 import type { RulesDigest } from "../router/peers/rules-digest.ts";
 import type { ClashWatch } from "../router/sidecar/clashes/clash-watch.ts";
-import type { FailoverHost } from "../router/sidecar/failover/failover.ts";
+import type { FailoverCore } from "../router/sidecar/failover/failover.ts";
 import type { Inspector } from "../router/sidecar/inspector/inspector.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 
-interface Dependencies {
+interface Dependencies extends Pick<FailoverCore, "now" | "random" | "replyKeys"> {
   readonly options: CoreOptions;
   readonly world: Environment;
   readonly clashWatch: ClashWatch;
@@ -24,9 +24,11 @@ interface Dependencies {
 
 /** The returned functions read the core on each call, because a reload replaces its options and may add leaf
  *  nodes. */
-export function failoverHostOf(core: Dependencies & FailoverHost["core"]): FailoverHost {
+export function failoverCoreOf(core: Dependencies): FailoverCore {
   return {
-    core,
+    now: () => core.now(),
+    random: core.random,
+    replyKeys: core.replyKeys,
     log: core.world.log,
     wakeIn: (millis) => core.world.wakeIn?.(millis),
     readUntil: () => core.world.readUntil?.() ?? core.now(),

@@ -5,7 +5,7 @@ import type { Millis } from "../../lib/clock.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import type { BacklogBound } from "./backlog-bound.ts";
 
-export interface FlowHost {
+export interface FlowCore {
   readonly accounts: Pick<NameTable, "find" | "idOf" | "text">;
   readonly backlogBound: BacklogBound;
   readonly meter: TrafficMeter | null;

@@ -1,5 +1,5 @@
 // Declares what Clients, Gateways, Leafs and Routes all need from the server. Each of them extends
-// PeerContext with its own needs.
+// PeerCore with its own needs.
 
 import type { DialRequest } from "../../connection/gateway/dial-request.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
@@ -17,7 +17,7 @@ import type { RouteRemote } from "../route/remotes.ts";
 import type { System } from "../system.ts";
 import type { InterestCleanup } from "./interest-cleanup.ts";
 
-export interface PeerContext extends SessionCore {
+export interface PeerCore extends SessionCore {
   readonly world: PeerWorld;
   /** All open connections by id. */
   readonly sessions: Map<number, Session>;

@@ -22,7 +22,7 @@ export interface LocalServerInfo {
   readonly clusterAddresses: readonly string[];
 }
 
-export interface TunnelHost extends SessionBase {
+export interface TunnelingCore extends SessionBase {
   readonly world: {
     readonly clock: Clock;
     readonly log: Log;
@@ -70,7 +70,7 @@ export interface TunnelHost extends SessionBase {
 
 /** The view of the Tunnel that all of its parts share. A part that needs more extends this interface. */
 export interface TunnelContext {
-  readonly host: TunnelHost;
+  readonly core: TunnelingCore;
   /** The current options. A reload replaces the whole object. */
   readonly options: TunnelOptions;
 }

@@ -1,6 +1,6 @@
 // What routing needs from the server in addition to SessionCore: connections, subscriptions and imports.
 
-import type { MatchBudget, MatchBudgetHost } from "../../../access/budgets/match-budget.ts";
+import type { MatchBudget, MatchBudgetCore } from "../../../access/budgets/match-budget.ts";
 import type { SessionCore } from "../../../connection/session/core.ts";
 import type { SubscriptionTable } from "../../client/subscriptions.ts";
 import type { GatewayInbound } from "../../gateway/inbound.ts";
@@ -12,8 +12,8 @@ import type { ReplyWindow } from "./reply-window.ts";
 import type { SystemSubscriptions } from "./system-subscriptions.ts";
 import type { RouteTable } from "./targets.ts";
 
-export interface RoutingHost extends SessionCore {
-  readonly options: MatchBudgetHost["options"] & {
+export interface RoutingCore extends SessionCore {
+  readonly options: MatchBudgetCore["options"] & {
     readonly client: { readonly serverName: string };
   };
   readonly interest: SessionCore["interest"] & { readonly matchBudget: MatchBudget };

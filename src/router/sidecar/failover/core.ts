@@ -11,8 +11,7 @@ import type { HubSession } from "../../leaf/hub-session.ts";
 import type { LeafRemotes } from "../../leaf/remotes.ts";
 import type { ReportedClash } from "./status.ts";
 
-export interface FailoverHost {
-  readonly core: Pick<SessionCore, "now" | "random" | "replyKeys">;
+export interface FailoverCore extends Pick<SessionCore, "now" | "random" | "replyKeys"> {
   readonly log: Log;
   /** Requests a tick after this delay. */
   wakeIn(millis: Millis): void;

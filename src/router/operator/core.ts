@@ -1,4 +1,4 @@
-// The interfaces through which operator mode uses the server and the outside world.
+// The interfaces through which operator mode uses the core and its environment.
 
 import type { CloseReason } from "../../connection/session/close.ts";
 import type { Clock } from "../../lib/clock.ts";
@@ -9,12 +9,12 @@ import type { Logins } from "../auth/logins.ts";
 import type { AccountsOptions } from "../auth/options.ts";
 import type { ClientOptions } from "../client/options.ts";
 import type { Forwarder } from "../routing/forward.ts";
-import type { RoutingHost } from "../routing/receivers/host.ts";
+import type { RoutingCore } from "../routing/receivers/core.ts";
 import type { System } from "../system.ts";
 import type { AccountDisk } from "./resolver.ts";
 
-export interface OperatorContext
-  extends Pick<RoutingHost, "accounts" | "generations" | "traffic" | "stale" | "leafsOf"> {
+export interface OperatorCore
+  extends Pick<RoutingCore, "accounts" | "generations" | "traffic" | "stale" | "leafsOf"> {
   readonly world: OperatorWorld;
   readonly options: {
     readonly accounts: AccountsOptions;
