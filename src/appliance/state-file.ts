@@ -66,7 +66,7 @@ export class StateFile {
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException;
       if (code === "ENOENT" || code === "ENOTDIR") return;
-      core.world.log.warn(`The state file ${path} is ignored, and will be replaced: ${message}`);
+      core.environment.log.warn(`The state file ${path} is ignored, and will be replaced: ${message}`);
     }
   }
 
@@ -126,12 +126,13 @@ export class StateFile {
       edges: this.#edges?.saved,
     });
     const written = (): void => {
-      if (this.#isFailing) core.world.log.info(`The state file ${path} is writable again`);
+      if (this.#isFailing) core.environment.log.info(`The state file ${path} is writable again`);
       this.#isFailing = false;
     };
     const failed = ({ message }: Error): void => {
       const effect = "a restart will forget losses and sent bytes; check state_dir";
-      if (!this.#isFailing) core.world.log.warn(`The state file cannot be written, so ${effect}: ${message}`);
+      if (!this.#isFailing)
+        core.environment.log.warn(`The state file cannot be written, so ${effect}: ${message}`);
       this.#isFailing = true;
     };
     return this.#begin(replaceFile(path, text).then(written, failed));

@@ -52,7 +52,7 @@ function tapStream(
     event: (link, at, event) => {
       if ((controller?.desiredSize ?? 0) <= 0) return false;
       put({
-        at: new Date(dateOf(core.world.clock, at)).toISOString(),
+        at: new Date(dateOf(core.environment.clock, at)).toISOString(),
         link,
         ...eventFields(event, options.payload),
       });

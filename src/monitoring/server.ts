@@ -114,7 +114,7 @@ export class MonitorServer {
       new HttpListener(
         at,
         (request) => this.answer(request),
-        (why) => this.source.core.world.log.error(`${scheme} monitor: ${why}; retrying`),
+        (why) => this.source.core.environment.log.error(`${scheme} monitor: ${why}; retrying`),
       );
     try {
       const { listener, drop } = takePort(owner, open);
@@ -160,7 +160,7 @@ export class MonitorServer {
     try {
       return await this.#dashboard.answer(path, headers);
     } catch (error) {
-      this.source.core.world.log.error(`Unable to serve the dashboard: ${(error as Error).message}`);
+      this.source.core.environment.log.error(`Unable to serve the dashboard: ${(error as Error).message}`);
       return errorResponse(500, "internal error");
     }
   }
@@ -196,7 +196,7 @@ export class MonitorServer {
   #failed({ path }: MonitorRequest, error: unknown): Response {
     if (error instanceof QueryError) return errorResponse(400, error.message);
     const why = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    this.source.core.world.log.error(`Monitoring request ${path} failed: ${why}`);
+    this.source.core.environment.log.error(`Monitoring request ${path} failed: ${why}`);
     return errorResponse(500, "internal error");
   }
 

@@ -55,13 +55,13 @@ export abstract class BaseCore {
 
   constructor(
     public options: CoreOptions,
-    readonly world: Environment,
+    readonly environment: Environment,
   ) {
-    this.random = world.random;
-    this.seed = world.random.uint32();
+    this.random = environment.random;
+    this.seed = environment.random.uint32();
     this.accounts = new NameTable(this.seed, ACCOUNT_COUNT_MAX, (id) => this.accountForgotten(id));
     this.past = new PastTraffic(this.accounts);
-    this.startedAt = world.clock.now();
+    this.startedAt = environment.clock.now();
   }
 
   abstract isSystem(account: number): boolean;
@@ -70,15 +70,15 @@ export abstract class BaseCore {
   protected accountForgotten(_account: number): void {}
 
   flushLarge(leastBytes: number): void {
-    this.world.flushLarge?.(leastBytes);
+    this.environment.flushLarge?.(leastBytes);
   }
 
   now(): Millis {
-    return this.world.clock.now();
+    return this.environment.clock.now();
   }
 
   dateOf(at: Millis): Millis {
-    return dateOf(this.world.clock, at);
+    return dateOf(this.environment.clock, at);
   }
 
   hasAccount(account: number): boolean {
@@ -101,7 +101,7 @@ export abstract class BaseCore {
   ): Connection {
     const queue = link && new FlowQueue(this, link, namesAccounts);
     const egress = new Egress(this.arena, this.dirties, pendingMax, queue);
-    return { id: this.nextId(), egress, remote, transport, log: this.world.log, now };
+    return { id: this.nextId(), egress, remote, transport, log: this.environment.log, now };
   }
 
   /** Registers and counts a new connection. */

@@ -11,7 +11,7 @@ import type { CoreOptions, Environment } from "./options.ts";
 
 interface Dependencies extends Pick<FailoverCore, "now" | "random" | "replyKeys"> {
   readonly options: CoreOptions;
-  readonly world: Environment;
+  readonly environment: Environment;
   readonly clashWatch: ClashWatch;
   readonly inspector: Inspector;
   readonly clients: Clients;
@@ -29,9 +29,9 @@ export function failoverCoreOf(core: Dependencies): FailoverCore {
     now: () => core.now(),
     random: core.random,
     replyKeys: core.replyKeys,
-    log: core.world.log,
-    wakeIn: (millis) => core.world.wakeIn?.(millis),
-    readUntil: () => core.world.readUntil?.() ?? core.now(),
+    log: core.environment.log,
+    wakeIn: (millis) => core.environment.wakeIn?.(millis),
+    readUntil: () => core.environment.readUntil?.() ?? core.now(),
     name: core.options.gateway?.identity.gateway ?? "",
     isClustered: () => core.options.route != null,
     rulesDigest: () => core.rulesDigest.of(core.gateways!.options),

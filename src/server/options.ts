@@ -1,15 +1,15 @@
-// Options of a core, taken from the configuration, and the interface through which it reaches the outside
-// world.
+// Options of a core, taken from the configuration, and the interface through which it reaches its
+// environment.
 
 import type { GatewayOptions } from "../connection/gateway/options.ts";
-import type { PasswordWorld } from "../connection/session/password-checks.ts";
+import type { PasswordEnvironment } from "../connection/session/password-checks.ts";
 import type { Millis } from "../lib/clock.ts";
 import type { CredentialsStatus } from "../router/auth/credentials-problems.ts";
 import type { AccountsOptions } from "../router/auth/options.ts";
 import type { SharedClientOptions } from "../router/client/options.ts";
 import type { LeafOptions } from "../router/leaf/options.ts";
-import type { OperatorWorld } from "../router/operator/core.ts";
-import type { PeerWorld } from "../router/peers/core.ts";
+import type { OperatorEnvironment } from "../router/operator/core.ts";
+import type { PeerEnvironment } from "../router/peers/core.ts";
 import type { RouteOptions } from "../router/route/options.ts";
 import type { ImportOptions } from "../router/routing/imports/options.ts";
 import type { TunnelingCore } from "../tunnel/base/core.ts";
@@ -62,14 +62,14 @@ export interface ServerCommands {
 }
 
 /** What the core needs from its environment. */
-export interface Environment extends PeerWorld, PasswordWorld, OperatorWorld {
+export interface Environment extends PeerEnvironment, PasswordEnvironment, OperatorEnvironment {
   /** Flushes connections with at least `leastBytes` pending bytes in the middle of a turn. If it is absent,
    *  they are flushed at the end of the turn. */
   flushLarge?(leastBytes: number): void;
   /** This function and the next three are only for a tunnel; see TunnelingCore. */
   setAccepting?(port: number | "listen", isAccepting: boolean): void;
-  setLoopbackListener?: TunnelingCore["world"]["setLoopbackListener"];
-  onServerInfo?: TunnelingCore["world"]["onServerInfo"];
+  setLoopbackListener?: TunnelingCore["environment"]["setLoopbackListener"];
+  onServerInfo?: TunnelingCore["environment"]["onServerInfo"];
   busyMillis?(): number;
   /** It is absent if the process cannot be controlled by messages. */
   readonly control?: ServerCommands;

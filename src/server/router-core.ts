@@ -111,11 +111,11 @@ export class Core extends BaseCore implements PeerCore, RoutingCore {
   readonly knownServers: KnownServers = new KnownServers(this);
   readonly rulesDigest = new RulesDigest();
 
-  constructor(options: CoreOptions, world: Environment) {
-    super(options, world);
+  constructor(options: CoreOptions, environment: Environment) {
+    super(options, environment);
     this.interest = new Propagator(this);
-    this.cleanup = new InterestCleanup(this.store, this.interest, world.log);
-    this.logins = new Logins(this, world);
+    this.cleanup = new InterestCleanup(this.store, this.interest, environment.log);
+    this.logins = new Logins(this, environment);
     this.users = new ConfiguredUsers(options.accounts, this.accounts);
     for (const account of this.users.own) this.generations.bump(account);
     const cluster = options.gateway?.identity.gateway ?? options.client.cluster;
@@ -193,7 +193,7 @@ export class Core extends BaseCore implements PeerCore, RoutingCore {
 
   /** Call it at or after `deadline`, and at least every few hundred milliseconds while bytes are pending. */
   tick(now: Millis, sessions: Iterable<Session> = this.sessions.values()): void {
-    const { log } = this.world;
+    const { log } = this.environment;
     attempt(log, () => this.#dialAll(now));
     tickSessions(sessions, this.options, now);
     for (const part of this.#timedParts) attempt(log, () => part?.tick(now));
@@ -221,7 +221,7 @@ export class Core extends BaseCore implements PeerCore, RoutingCore {
   /** Applies new options; identity and listeners must be unchanged. Valid connections stay open. */
   reconfigure(options: CoreOptions): void {
     const { options: before, users } = this;
-    const now = this.world.clock.now();
+    const now = this.environment.clock.now();
     this.options = options;
     this.users = new ConfiguredUsers(options.accounts, this.accounts);
     this.operator?.reconfigure(options.accounts.operator?.preload ?? []);
@@ -253,7 +253,7 @@ export class Core extends BaseCore implements PeerCore, RoutingCore {
   lameDuck(times: LameDuckTimes, now: Millis, over: () => void): void {
     if (this.lame !== null) return;
     this.routes.gossip.announceLameDuck(now);
-    this.lame = new LameDuck(this.world, [...this.sessions.values()], times, now, over);
+    this.lame = new LameDuck(this.environment, [...this.sessions.values()], times, now, over);
   }
 
   override stop(): void {

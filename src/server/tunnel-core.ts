@@ -44,10 +44,10 @@ export class TunnelCore extends BaseCore implements TunnelingCore {
   #busyAt = this.startedAt;
 
   /** `options.tunnel` must be set. */
-  constructor(options: CoreOptions, world: Environment) {
-    super(options, world);
+  constructor(options: CoreOptions, environment: Environment) {
+    super(options, environment);
     this.arena = new Arena(options.arenaBytes);
-    this.logins = { passwords: new PasswordChecks(world) };
+    this.logins = { passwords: new PasswordChecks(environment) };
     this.tunnel = new Tunnel(this, options.tunnel!);
     this.regions = new TunnelRegions(this, this.tunnel);
     this.readiness = new TunnelReadiness(this.tunnel);
@@ -71,7 +71,7 @@ export class TunnelCore extends BaseCore implements TunnelingCore {
     this.#eventsAtTick = this.#socketEvents;
     tickSessions(sessions, this.options, now);
     for (const part of [this.tunnel, this.regions, this.readiness])
-      attempt(this.world.log, () => part.tick(now));
+      attempt(this.environment.log, () => part.tick(now));
   }
 
   /** The total number of times that a socket has opened or closed. */

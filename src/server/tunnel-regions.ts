@@ -16,7 +16,7 @@ import type { PastTraffic } from "./statistics/totals.ts";
 interface Dependencies {
   readonly accounts: NameTable;
   readonly past: PastTraffic;
-  readonly world: { readonly clock: Clock };
+  readonly environment: { readonly clock: Clock };
 }
 
 export class TunnelRegions extends RegionView {
@@ -30,7 +30,7 @@ export class TunnelRegions extends RegionView {
     private readonly tunnel: Tunnel,
   ) {
     super();
-    this.usage = new WireUsage((account) => core.accounts.text(account), dateOf(core.world.clock));
+    this.usage = new WireUsage((account) => core.accounts.text(account), dateOf(core.environment.clock));
     tunnel.onEnded = (connection, now) => this.#ended(connection, now);
   }
 
@@ -79,7 +79,7 @@ export class TunnelRegions extends RegionView {
   /** Adds the open connections' new traffic to the totals, and starts a new day's totals when the date
    *  changes. */
   updateCounts(): void {
-    this.usage.countAll(this.connections, dateOf(this.core.world.clock));
+    this.usage.countAll(this.connections, dateOf(this.core.environment.clock));
     for (const connection of this.tunnel.connections) if (connection.ready) this.#countDirect(connection);
   }
 
@@ -93,7 +93,7 @@ export class TunnelRegions extends RegionView {
 
   tick(now: Millis): void {
     this.congestedLinks.tick(() => this.connections, now);
-    if (this.usage.isOver(dateOf(this.core.world.clock))) this.updateCounts();
+    if (this.usage.isOver(dateOf(this.core.environment.clock))) this.updateCounts();
   }
 
   #ended(tunneled: AdmittedConnection, now: Millis): void {

@@ -64,7 +64,7 @@ export class Tunnel {
   /** The unknown parts of INFO and CONNECT lines that the tunnel has dropped, each with the name of the
    *  socket on which it arrived. */
   readonly unknown: SeenNames = new SeenNames((part, peer) =>
-    this.core.world.log.warn(
+    this.core.environment.log.warn(
       `${peer} - Not forwarding ${part}, which this version does not know (logged once)`,
     ),
   );
@@ -129,7 +129,7 @@ export class Tunnel {
   #planTick(now: Millis): void {
     if (now < this.#wakesAt || this.pending.size > FLOOD_SOCKETS) return;
     this.#wakesAt = now + DIAL_DELAY_MILLIS;
-    this.core.world.wakeIn?.(DIAL_DELAY_MILLIS + 1);
+    this.core.environment.wakeIn?.(DIAL_DELAY_MILLIS + 1);
   }
 
   /** Creates the session for a socket that a Dial has opened. `local` is the address of our end. */
@@ -190,7 +190,7 @@ export class Tunnel {
    *  is idle. */
   tick(now: Millis): void {
     if (!this.#isStarted) return;
-    this.load.tick(now, this.core.world.busyMillis?.() ?? 0);
+    this.load.tick(now, this.core.environment.busyMillis?.() ?? 0);
     this.cluster.tick(now);
     this.directory.tick(now);
     this.serverProbe?.tick(now);
@@ -307,14 +307,14 @@ export class Tunnel {
   updateListener(region: Destination): void {
     const { name, side, outage } = region;
     const { ports, hop, identity } = this.options;
-    const { world } = this.core;
+    const { environment } = this.core;
     if (side === "cluster") {
       // As without a tunnel, the gateway port is closed while its nats-server is down.
-      if (hop !== null) world.setAccepting?.("listen", outage.attempts === 0);
+      if (hop !== null) environment.setAccepting?.("listen", outage.attempts === 0);
       return;
     }
     const port = ports.get(name);
-    if (port !== undefined) world.setAccepting?.(port, outage.attempts === 0);
+    if (port !== undefined) environment.setAccepting?.(port, outage.attempts === 0);
     if (hop === null || !this.#isStarted) return;
     // The co-located server has no other path to the region, so the listener stays open early in an outage.
     // Later it is closed, because only refused dials make the server back off, or drop a region that it
@@ -324,11 +324,11 @@ export class Tunnel {
     const listener = isOpen
       ? { ...hopAddress(hop, name), names: region.hostNames, cluster: identity.gateway }
       : null;
-    const error = world.setLoopbackListener?.(name, listener) ?? null;
+    const error = environment.setLoopbackListener?.(name, listener) ?? null;
     if (error === null) this.#unopened.delete(region);
     else if (!this.#unopened.has(region)) {
       this.#unopened.add(region);
-      world.log.error(`Error listening for the connection to "${name}": ${error}; see --loopback-port`);
+      environment.log.error(`Error listening for the connection to "${name}": ${error}; see --loopback-port`);
     }
   }
 
@@ -392,7 +392,7 @@ export class Tunnel {
       const reason = `${closing}`;
       const why = lastError === "" ? reason : `${reason}: ${lastError}`;
       const text = `${accepted.name} - Gateway connection closed: ${why} - Remote: "${region}"`;
-      this.core.world.log.info(text, { ...accepted.fields, peer: region, reason });
+      this.core.environment.log.info(text, { ...accepted.fields, peer: region, reason });
       this.regions.get(region)?.history.pushOver({ at: now, what: "closed", why });
       this.onEnded(connection, now);
     }

@@ -30,7 +30,7 @@ async function attempt(
   meanwhile = (_millis: number): void => {},
 ): Promise<string | null> {
   const { core } = scene.server;
-  const { clock, log } = core.world;
+  const { clock, log } = core.environment;
   const result = yieldRole({ core, clock, log, planTurn: () => {} }, cause, options);
   for (let millis = 0; Bun.peek.status(result) === "pending"; millis += 200) {
     meanwhile(millis);

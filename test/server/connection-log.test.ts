@@ -10,7 +10,7 @@ import { infoOf, TestServer } from "../support/test-server.ts";
 function logged(): { server: TestServer; lines: { message: string; fields: LogFields | undefined }[] } {
   const server = new TestServer({ gateway: {} });
   const lines: { message: string; fields: LogFields | undefined }[] = [];
-  const { log } = server.core.world;
+  const { log } = server.core.environment;
   log.setSink({ write: (_level, _at, message, fields) => void lines.push({ message, fields }) });
   return { server, lines };
 }

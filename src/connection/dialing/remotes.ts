@@ -54,7 +54,7 @@ export abstract class Remote<S, More extends string = never> {
   }
 }
 
-export interface RemotesContext {
+export interface RemotesEnvironment {
   readonly random: Random;
   readonly log: Log;
 }
@@ -65,7 +65,7 @@ export abstract class Remotes<S extends Session, R extends Remote<S, string>> {
   protected readonly log: Log;
   protected isStarted = false;
 
-  constructor({ random, log }: RemotesContext) {
+  constructor({ random, log }: RemotesEnvironment) {
     this.random = random;
     this.log = log;
   }

@@ -109,7 +109,7 @@ export class LeafDialer {
         if (session === null || link.isClosed) return;
         session.noteError(`TLS handshake error: ${why}`);
         const fields = { ...session.fields, reason: "TLS Handshake Failure" };
-        driver.core.world.log.error(`${session.name} - TLS leafnode handshake error: ${why}`, fields);
+        driver.core.environment.log.error(`${session.name} - TLS leafnode handshake error: ${why}`, fields);
         link.close("TLS Handshake Failure");
       },
     });

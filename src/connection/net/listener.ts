@@ -90,7 +90,7 @@ export class Listener implements PortOwner {
     try {
       this.#socket = this.#open(this.port);
     } catch (error) {
-      const { log } = this.driver.core.world;
+      const { log } = this.driver.core.environment;
       log.error(`${this.kind} listener: ${(error as Error).message}; retrying`);
       setTimeout(() => this.#reopen(), REOPEN_MILLIS);
     }
@@ -170,7 +170,7 @@ export class Listener implements PortOwner {
     try {
       act();
     } catch (error) {
-      this.driver.core.world.log.unexpected(`${this.kind} port ${this.port}`, error);
+      this.driver.core.environment.log.unexpected(`${this.kind} port ${this.port}`, error);
       socket.terminate();
     }
   }
@@ -179,7 +179,7 @@ export class Listener implements PortOwner {
     const { clock, core, connectionRates, descriptors } = this.driver;
     const rate = connectionRates[this.kind];
     if (descriptors.isReserved(fdOf(socket))) {
-      descriptors.logRefusal(clock.now(), core.world.log);
+      descriptors.logRefusal(clock.now(), core.environment.log);
       rate.refused++;
       // Closed without an error message: waiting for the peer to read it would keep the descriptor in use.
       socket.end();
@@ -188,7 +188,7 @@ export class Listener implements PortOwner {
     // A WebSocket gets this refusal as an HTTP response.
     if (this.kind === "websocket") return true;
     const report = (refused: number): void => {
-      core.world.log.warn(`Rejected ${refused} ${this.kind} connections due to connection_rate`);
+      core.environment.log.warn(`Rejected ${refused} ${this.kind} connections due to connection_rate`);
     };
     if (rate.admit(clock, report)) return true;
     this.#throttle(link, socket);
@@ -200,7 +200,7 @@ export class Listener implements PortOwner {
   #mayHandshake(link: Link, socket: Socket<Link>): boolean {
     const { clock, core } = this.driver;
     const report = (refused: number): void => {
-      core.world.log.warn(`Rejected ${refused} connections due to TLS rate limiting`);
+      core.environment.log.warn(`Rejected ${refused} connections due to TLS rate limiting`);
     };
     if (this.#handshakes.admit(clock, report)) return true;
     this.#throttle(link, socket);
@@ -237,7 +237,7 @@ export class Listener implements PortOwner {
   #handshakeFailed(link: Link, { ip, port }: Address, why: string, isEncrypted: boolean): void {
     if (link.isClosed) return;
     const { session } = link;
-    const { log } = this.driver.core.world;
+    const { log } = this.driver.core.environment;
     const name = session?.name ?? (this.kind === "gateway" ? ip : `${ip}:${port}`);
     const hint = this.kind === "gateway" ? " (see gateway.tls on both sides)" : "";
     const line = `${name} - TLS${LOG_NAMES[this.kind]} handshake error: ${why}${hint}`;

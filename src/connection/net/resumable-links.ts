@@ -193,7 +193,7 @@ export class ResumableLinks {
         reserved?.release?.();
         if (why !== "") {
           const fields = { ...session.fields, reason };
-          driver.core.world.log.warn(`${session.name} - Link abandoned: ${why}`, fields);
+          driver.core.environment.log.warn(`${session.name} - Link abandoned: ${why}`, fields);
           session.noteError(why);
         }
         driver.linkClosed(above, reason);

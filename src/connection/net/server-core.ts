@@ -47,7 +47,7 @@ interface GatewayCore {
 
 /** The methods that both a router and a tunnel implement. */
 export interface ServerCore extends GatewayCore {
-  readonly world: { readonly log: Log };
+  readonly environment: { readonly log: Log };
   readonly dirties: DirtyList;
   readonly gate: ReadGate;
   readonly arena: Arena;

@@ -153,7 +153,7 @@ class WebSocketLink extends Link {
       try {
         if (!this.isClosed) this.#check(request, isEarly);
       } catch (error) {
-        this.driver.core.world.log.unexpected("websocket handshake", error);
+        this.driver.core.environment.log.unexpected("websocket handshake", error);
         this.close("Internal Error");
       }
     });
@@ -162,7 +162,7 @@ class WebSocketLink extends Link {
   #check(request: Request, isEarly: boolean): void {
     const { core, connectionRates, clock } = this.driver;
     const report = (refused: number): void => {
-      core.world.log.warn(`Rejected ${refused} websocket connections due to connection_rate`);
+      core.environment.log.warn(`Rejected ${refused} websocket connections due to connection_rate`);
     };
     if (!connectionRates.websocket.admit(clock, report)) return this.#respond(429, "Retry-After: 1\r\n");
     const refusal = refusalOf(request, this.options());
@@ -206,7 +206,7 @@ class WebSocketLink extends Link {
 
   #refuse({ status, why }: HttpRefusal): void {
     const { ip, port } = this.#address;
-    this.driver.core.world.log.error(`${ip}:${port} - websocket handshake error: ${why}`);
+    this.driver.core.environment.log.error(`${ip}:${port} - websocket handshake error: ${why}`);
     this.#respond(status);
   }
 

@@ -27,7 +27,7 @@ export interface Waiter {
   resume(): void;
 }
 
-export interface PasswordWorld {
+export interface PasswordEnvironment {
   readonly log: Log;
   readonly passwordMatches: PasswordMatches;
   /** How many passwords are checked in parallel, on other threads. The default is one. */
@@ -55,14 +55,14 @@ export class PasswordChecks {
   /** For each configured gateway password, the digest of the last password that matched it. */
   readonly #matched = new Map<string, string>();
 
-  constructor(private readonly world: PasswordWorld) {}
+  constructor(private readonly environment: PasswordEnvironment) {}
 
   checkFor(from: Waiter): AskPassword {
     return (given, wanted) => {
       const known = this.#answers.get(from);
       this.#answers.delete(from);
       if (known !== undefined && known.given === given && known.wanted === wanted) return known.isRight;
-      const find = this.world.passwordMatches(given, wanted);
+      const find = this.environment.passwordMatches(given, wanted);
       if (typeof find === "boolean") return find;
       const refused = this.#waiting.push(from.remote.ip, { from, given, wanted, find });
       if (refused !== null) this.#refuse(refused, from);
@@ -109,12 +109,12 @@ export class PasswordChecks {
    *  it learns of its own refusal from a return value. Any other connection is resumed, so that its login
    *  fails. */
   #refuse(check: Check, asking: Waiter): void {
-    this.world.log.warn(`${check.from.name} - too many pending password checks`);
+    this.environment.log.warn(`${check.from.name} - too many pending password checks`);
     if (check.from !== asking) this.#decide(check, false);
   }
 
   #next(): void {
-    const { passwordThreads = 1 } = this.world;
+    const { passwordThreads = 1 } = this.environment;
     while (this.#running < passwordThreads) {
       const check = this.#waiting.shift();
       if (check === undefined) return;

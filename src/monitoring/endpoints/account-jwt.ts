@@ -20,7 +20,7 @@ export function accountFields(core: Core, account: string): Partial<AccountDetai
   const known = core.operator?.account(account) ?? null;
   if (known === null) return {};
   const { claims, jwt, receivedAt } = known;
-  const isOver = claims.expires > 0 && claims.expires * MILLIS <= dateOf(core.world.clock);
+  const isOver = claims.expires > 0 && claims.expires * MILLIS <= dateOf(core.environment.clock);
   const revoked = [...claims.revocations].map(([key, since]) => [key, dateText(since * MILLIS)]);
   return {
     update_time: dateText(receivedAt),

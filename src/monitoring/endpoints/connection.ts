@@ -63,7 +63,7 @@ export function gatewayFields(
 ): GatewayConnection {
   const now = source.core.now();
   return {
-    ...connectionFields(source.core.world.clock, session, rows, now),
+    ...connectionFields(source.core.environment.clock, session, rows, now),
     name: session.serverId,
     ...tlsFields(source, session),
     ...pendingFields(session, now),

@@ -163,8 +163,8 @@ function entryFields(source: RouterSource, entry: Listed, options: ConnzOptions,
   const { session, stop, reason } = entry;
   const account = core.accounts.text(session.account);
   return {
-    ...connectionFields(core.world.clock, session, subscriptionCount(session), stop ?? now),
-    ...(stop === null ? {} : { stop: timeText(core.world.clock, stop), reason }),
+    ...connectionFields(core.environment.clock, session, subscriptionCount(session), stop ?? now),
+    ...(stop === null ? {} : { stop: timeText(core.environment.clock, stop), reason }),
     ...omitEmpty(softwareOf(session)),
     ...(session instanceof EndedSession ? {} : tlsFields(source, session, options.auth)),
     ...(options.auth

@@ -131,7 +131,10 @@ export function modeFields(core: AnyCore, name: string, state: GatewayAccount): 
     }),
     mode: state.mode,
     ...omitEmpty({
-      mode_history: changesOf(state).map(({ at, mode }) => ({ at: timeText(core.world.clock, at), mode })),
+      mode_history: changesOf(state).map(({ at, mode }) => ({
+        at: timeText(core.environment.clock, at),
+        mode,
+      })),
     }),
   };
 }
@@ -145,7 +148,7 @@ export function transitionFields(core: AnyCore, { transitions, mode }: GatewayAc
   const { count, startedAt, lastMillis, totalMillis, byCause } = transitions;
   if (count === 0) return { transitions: 0 };
   const began = {
-    last_transition: timeText(core.world.clock, startedAt),
+    last_transition: timeText(core.environment.clock, startedAt),
     transition_causes: Object.fromEntries(byCause),
   };
   // While the first interest snapshot is being sent, there is no duration to report.

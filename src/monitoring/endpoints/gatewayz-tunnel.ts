@@ -101,10 +101,14 @@ function outboundEntry(source: MonitorSource, region: Destination, options: Opti
   };
 }
 
-function destinationFields({ world }: AnyCore, destination: Destination, { history }: Options): RemoteFields {
+function destinationFields(
+  { environment }: AnyCore,
+  destination: Destination,
+  { history }: Options,
+): RemoteFields {
   return {
-    ...remoteFields(world.clock, destination, destination.urls.map(urlKey)),
-    ...(history ? { history: remoteHistory(world.clock, destination) } : {}),
+    ...remoteFields(environment.clock, destination, destination.urls.map(urlKey)),
+    ...(history ? { history: remoteHistory(environment.clock, destination) } : {}),
   };
 }
 

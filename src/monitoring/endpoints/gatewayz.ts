@@ -136,10 +136,10 @@ class GatewayView {
         connected === null ? { ...noConnection(), dropped: 0, suppressed: 0 } : this.#dialed(connected),
       ...(connected === null ? {} : peerFields(connected)),
       ...(connected === null ? {} : this.#trafficClassesOf(connected)),
-      ...remoteFields(this.#core.world.clock, remote, remote.urls.all.map(urlKey)),
+      ...remoteFields(this.#core.environment.clock, remote, remote.urls.all.map(urlKey)),
       ...accounts,
       ...usageFields(this.#core, remote.name, "", this.options.history),
-      ...(this.options.history ? { history: remoteHistory(this.#core.world.clock, remote) } : {}),
+      ...(this.options.history ? { history: remoteHistory(this.#core.environment.clock, remote) } : {}),
     };
   }
 

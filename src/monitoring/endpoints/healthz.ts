@@ -90,7 +90,7 @@ function disconnectedRemotes({ core }: MonitorSource): string[] {
  *  that becomes valid first. */
 function invalidOperators(source: MonitorSource): string[] {
   const operators = source.running().configuration.accounts.operator?.trust.operators ?? [];
-  const nowSeconds = Math.floor(dateOf(source.core.world.clock) / 1_000);
+  const nowSeconds = Math.floor(dateOf(source.core.environment.clock) / 1_000);
   const expired = operators.filter(({ expires }) => expires > 0 && expires <= nowSeconds);
   const early = operators.filter((each) => !expired.includes(each) && each.notBefore > nowSeconds);
   if (expired.length + early.length < operators.length) return [];

@@ -103,7 +103,7 @@ export function* leafz(source: RouterSource, options: LeafzOptions): Sliced<Leaf
     ...(paged ? { total: page.total, remotes_total: remotes.length } : {}),
     leafs,
     remotes: (paged ? worstFirst(remotes).slice(0, Math.max(listing.limit, REMOTES_SHOWN)) : remotes).map(
-      (remote) => leafRemoteFields(core.world.clock, remote, indexes.get(remote)!, options.history),
+      (remote) => leafRemoteFields(core.environment.clock, remote, indexes.get(remote)!, options.history),
     ),
   };
 }
@@ -155,8 +155,8 @@ function leafRow(
     ...omitEmpty({ compression: link.shownCompression, websocket: link.transport.webSocket }),
     ...peerFields(link, index),
     ...tlsFields(source, link),
-    start: timeText(core.world.clock, link.startedAt),
-    last_activity: timeText(core.world.clock, link.lastActivity),
+    start: timeText(core.environment.clock, link.startedAt),
+    last_activity: timeText(core.environment.clock, link.lastActivity),
     uptime: uptimeText(now - link.startedAt),
     idle: uptimeText(now - link.lastActivity),
     ...pendingFields(link, now),

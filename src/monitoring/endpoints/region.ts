@@ -6,10 +6,10 @@ import type { Core } from "../../server/router-core.ts";
 import type { OwnRegion } from "../api/shapes/gatewayz.ts";
 
 /** The `region` field of /gatewayz. Empty unless our gateway name has the form `region/server`. */
-export function regionFields({ pair, world }: AnyCore): { region?: OwnRegion } {
+export function regionFields({ pair, environment }: AnyCore): { region?: OwnRegion } {
   if (pair === null) return {};
   const { name, active, since, reason, servers } = pair.status;
-  return { region: { name, active, since: timeText(world.clock, since), reason, servers } };
+  return { region: { name, active, since: timeText(environment.clock, since), reason, servers } };
 }
 
 /** Returns the server that forwards the account's messages instead of this one; "" if this server forwards

@@ -37,7 +37,7 @@ export function* routez(source: RouterSource, { subs }: OptionValue<typeof ROUTE
 }
 
 function routeFields(source: RouterSource, session: RouteSession, now: Millis): RouteConnection {
-  const { clock } = source.core.world;
+  const { clock } = source.core.environment;
   const { counters, egress, keepalive, remote, solicited, share } = session;
   return {
     rid: session.id,
@@ -66,7 +66,7 @@ function routeFields(source: RouterSource, session: RouteSession, now: Millis): 
   };
 }
 
-function remoteFields({ world }: Core, remote: RouteRemote): RouteRemoteInfo {
+function remoteFields({ environment }: Core, remote: RouteRemote): RouteRemoteInfo {
   const { name, isExplicit, state, outage, nextAt, lastError, reason } = remote;
   const { since } = outage;
   const waits = state === "waiting" && nextAt > 0 && nextAt < NEVER;
@@ -75,8 +75,8 @@ function remoteFields({ world }: Core, remote: RouteRemote): RouteRemoteInfo {
     configured: isExplicit,
     state,
     ...(since !== null
-      ? omitEmpty({ reason, down_since: timeText(world.clock, since), last_error: lastError })
+      ? omitEmpty({ reason, down_since: timeText(environment.clock, since), last_error: lastError })
       : {}),
-    ...(waits ? { next_attempt: timeText(world.clock, nextAt) } : {}),
+    ...(waits ? { next_attempt: timeText(environment.clock, nextAt) } : {}),
   };
 }

@@ -75,7 +75,7 @@ export function statusOf(
   });
   const name = core.regions.own;
   return {
-    now: dateText(dateOf(core.world.clock)),
+    now: dateText(dateOf(core.environment.clock)),
     server_name: core.options.client.serverName,
     version: PRODUCT_VERSION,
     regions: [{ name, link: "own", report: ownFigures(own!) }, ...others],
@@ -100,9 +100,9 @@ function edgesOf(core: Core): Edges {
   };
 }
 
-function knownServer({ world }: Core, server: ServerState): KnownServer {
+function knownServer({ environment }: Core, server: ServerState): KnownServer {
   const { name, host, since } = server;
-  const when = since === null ? {} : { since: timeText(world.clock, since) };
+  const when = since === null ? {} : { since: timeText(environment.clock, since) };
   return { name, host, state: shownState(server), ...when };
 }
 

@@ -47,7 +47,7 @@ export function varz(source: MonitorSource, listener: MonitorListener): Varz & J
     metadata: labels.metadata,
     system_account: core.systemAccountName,
     ...refused(source),
-    ...omitEmpty({ unexpected_errors: core.world.log.errors.count }),
+    ...omitEmpty({ unexpected_errors: core.environment.log.errors.count }),
     slow_consumer_stats: byKind(core.past.slowConsumers),
     stale_connection_stats: byKind(core.past.staleConnections),
   };
@@ -213,8 +213,8 @@ function activity(source: MonitorSource, counts: RouterCounts) {
   const now = core.now();
   const { memBytes, cpuPercent, cores } = source.process();
   return {
-    start: timeText(core.world.clock, core.startedAt),
-    now: timeText(core.world.clock, now),
+    start: timeText(core.environment.clock, core.startedAt),
+    now: timeText(core.environment.clock, now),
     uptime: uptimeText(now - core.startedAt),
     mem: memBytes,
     cores,

@@ -67,11 +67,11 @@ export class History implements HistorySource {
 
   traffic(key: string, samples: number): Pick<Historyz, "at" | "series"> {
     const { times, series } = this.#traffic.read(key, samples);
-    return { at: times.map((at) => Math.round(dateOf(this.core.world.clock, at) / 1_000)), series };
+    return { at: times.map((at) => Math.round(dateOf(this.core.environment.clock, at) / 1_000)), series };
   }
 
   events(): ServerEvent[] {
-    return this.#timeline.read(this.core.world.clock);
+    return this.#timeline.read(this.core.environment.clock);
   }
 
   #collect(): void {

@@ -37,7 +37,7 @@ export function scrapeProcess(
   };
   scrape.add("isthmus_info", labelsOf(who), 1);
   scrape.add("isthmus_ready", NO_LABELS, whyNotReady(source) === null ? 1 : 0);
-  scrape.add("isthmus_start_time_seconds", NO_LABELS, dateOf(core.world.clock, core.startedAt) / 1_000);
+  scrape.add("isthmus_start_time_seconds", NO_LABELS, dateOf(core.environment.clock, core.startedAt) / 1_000);
   scrape.add("isthmus_config_load_time_seconds", NO_LABELS, loadedAt / 1_000);
   scrape.add("isthmus_config_reload_failed", NO_LABELS, reloadFailed ? 1 : 0);
   const { memBytes, cpuPercent } = source.process();
@@ -51,7 +51,7 @@ export function scrapeProcess(
   for (const [listener, count] of Object.entries(source.refusedConnections?.() ?? {})) {
     scrape.add("isthmus_connections_refused_total", labelsOf({ listener }), count);
   }
-  scrape.add("isthmus_unexpected_errors_total", NO_LABELS, core.world.log.errors.count);
+  scrape.add("isthmus_unexpected_errors_total", NO_LABELS, core.environment.log.errors.count);
   scrapeConnections(scrape, core, past);
 }
 

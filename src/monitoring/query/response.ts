@@ -36,7 +36,7 @@ function isEmpty(value: unknown): boolean {
 
 export function head(source: MonitorSource): ResponseHead {
   const { core } = source;
-  return { server_id: core.options.client.serverId, now: dateText(dateOf(core.world.clock)) };
+  return { server_id: core.options.client.serverId, now: dateText(dateOf(core.environment.clock)) };
 }
 
 /** Corrects the offset and the limit as nats-server does, and caps the limit at LIST_MAX. */

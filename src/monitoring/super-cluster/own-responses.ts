@@ -88,7 +88,7 @@ export class OwnResponses {
   }
 
   get month(): string {
-    return dayText(dateOf(this.source.core.world.clock)).slice(0, "2026-12".length);
+    return dayText(dateOf(this.source.core.environment.clock)).slice(0, "2026-12".length);
   }
 
   get #name(): string {

@@ -94,7 +94,7 @@ export class SuperClusterPeer {
       this.#open.delete(id);
       resolve(reply);
     };
-    const cancelTimer = after(this.tunnel.core.world.clock, withinMillis, () => {
+    const cancelTimer = after(this.tunnel.core.environment.clock, withinMillis, () => {
       end({ failure: `it does not answer within ${Math.round(withinMillis / 1_000)} s`, isSilent: true });
       // If the network path has failed, this socket would stay silent long after the peer is back.
       if (this.#session !== null && this.#session.lastActivity < askedAt) this.#redial();

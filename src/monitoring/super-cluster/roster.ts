@@ -294,7 +294,7 @@ export class Roster {
   }
 
   #pause(millis: Millis): Promise<null> {
-    return new Promise((resolve) => after(this.tunnel.core.world.clock, millis, () => resolve(null)));
+    return new Promise((resolve) => after(this.tunnel.core.environment.clock, millis, () => resolve(null)));
   }
 
   #roundTripMillis({ name }: Destination): Millis {

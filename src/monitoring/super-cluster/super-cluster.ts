@@ -99,7 +99,7 @@ export class SuperClusterMonitor {
     tunnel.requests.responder = (request, region) =>
       this.#respond(Object(request), region).catch((error) => {
         if (!(error instanceof SuperClusterBusyError))
-          source.core.world.log.unexpected("super-cluster", error);
+          source.core.environment.log.unexpected("super-cluster", error);
         return encodedResponse({
           error: error instanceof SuperClusterBusyError ? "too many requests" : "internal error",
         });
@@ -139,7 +139,7 @@ export class SuperClusterMonitor {
     this.#roster
       .ask(core.tunnel.localRegion, { request, read: readFigures, own, isRoutine: true })
       .then((members) => this.#learn(core.tunnel.localRegion, members, now))
-      .catch((error) => core.world.log.unexpected("super-cluster", error))
+      .catch((error) => core.environment.log.unexpected("super-cluster", error))
       .finally(() => (this.#exchange.isRunning = false));
   }
 
@@ -159,7 +159,7 @@ export class SuperClusterMonitor {
     this.#roster
       .ask(destination, { request, read: readFigures, own: this.#own.figures(null), isRoutine: true })
       .then((members) => this.#learn(destination, members, now))
-      .catch((error) => core.world.log.unexpected("super-cluster", error))
+      .catch((error) => core.environment.log.unexpected("super-cluster", error))
       .finally(() => {
         this.#polls.set(destination, { at: core.now(), servers: now > this.#dismissedAt ? servers : null });
       });
@@ -218,7 +218,7 @@ export class SuperClusterMonitor {
     if (this.#cached.get("status")?.until !== NEVER) this.#cached.delete("status");
     if (!this.membership.dismiss(region, server)) return;
     const what = server === "" ? `Region "${region}"` : `Server "${server}" of region "${region}"`;
-    core.world.log.info(`${what} was dismissed ${origin}`);
+    core.environment.log.info(`${what} was dismissed ${origin}`);
   }
 
   // ---- querying other tunnels ----
@@ -233,7 +233,7 @@ export class SuperClusterMonitor {
       const regions = await this.#askAll({ topic: "status" }, readStatus, own, async (destination, all) => {
         // The cached INFOs of nats-servers differ in age, so fresh INFOs must confirm a missing route.
         if (!all.some((member) => "plain" in member) || !isSplit(all)) return false;
-        await new Promise<void>((resolve) => after(core.world.clock, SETTLED_MILLIS, resolve));
+        await new Promise<void>((resolve) => after(core.environment.clock, SETTLED_MILLIS, resolve));
         this.#roster.forgetPlain(destination);
         return true;
       });
@@ -242,7 +242,7 @@ export class SuperClusterMonitor {
     });
     const { month } = this.#own;
     const ledgers = this.ledgers.with(unverified(members, core.regions.own), month);
-    const date = dateOf(core.world.clock);
+    const date = dateOf(core.environment.clock);
     return {
       now: dateText(date),
       server_name: this.#own.figures(null).name,
@@ -284,7 +284,7 @@ export class SuperClusterMonitor {
     });
     const head = {
       server_id: core.tunnel.options.identity.serverId,
-      now: dateText(dateOf(core.world.clock)),
+      now: dateText(dateOf(core.environment.clock)),
     };
     const asker = { server_name: this.#own.figures(null).name, region: core.regions.own };
     return { ...head, ...trafficOfSuperCluster(members, query, asker, this.#priceOf(price)) };

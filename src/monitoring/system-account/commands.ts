@@ -49,7 +49,7 @@ export class Commands {
   }
 
   #control(): ServerCommands {
-    const { control } = this.core.world;
+    const { control } = this.core.environment;
     if (control === undefined) throw new RequestError(500, "not available here");
     return control;
   }

@@ -210,7 +210,7 @@ export class ConnectionEvents {
     const core = this.#core;
     const account = this.#accountOf(session);
     return {
-      start: timeText(core.world.clock, session.startedAt),
+      start: timeText(core.environment.clock, session.startedAt),
       host: session.remote.ip,
       id: session.id,
       acc: account,
@@ -218,7 +218,10 @@ export class ConnectionEvents {
       ...omitEmpty(userFields(session)),
       ...(end === null
         ? {}
-        : omitEmpty({ rtt: nanosOf(session.keepalive.rttMillis), stop: timeText(core.world.clock, end.at) })),
+        : omitEmpty({
+            rtt: nanosOf(session.keepalive.rttMillis),
+            stop: timeText(core.environment.clock, end.at),
+          })),
       name_tag: nameTag(core, account),
       ...kindOf(session),
     };

@@ -38,7 +38,7 @@ export function userInfo(core: Core, { headers }: InternalMessage): JsonObject {
     ...omitEmpty({
       user_name: session.identity?.user.name,
       permissions: permissionsOf(session),
-      expires: Number.isFinite(until) ? nanosOf(Math.max(0, until - dateOf(core.world.clock))) : 0,
+      expires: Number.isFinite(until) ? nanosOf(Math.max(0, until - dateOf(core.environment.clock))) : 0,
     }),
   };
 }

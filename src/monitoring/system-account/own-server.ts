@@ -40,7 +40,7 @@ export class OwnServer {
       jetstream: false,
       flags: 0,
       seq: ++this.#sent,
-      time: timeText(core.world.clock, core.now()),
+      time: timeText(core.environment.clock, core.now()),
     };
   }
 
@@ -49,7 +49,7 @@ export class OwnServer {
     return {
       type: `io.nats.server.advisory.v1.${type}`,
       id: base62(this.source.core.random, EVENT_ID_CHARACTERS),
-      timestamp: timeText(this.source.core.world.clock, now),
+      timestamp: timeText(this.source.core.environment.clock, now),
       server: this.head(),
     };
   }

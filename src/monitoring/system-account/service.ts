@@ -53,7 +53,8 @@ export class SystemService {
       ended: (session, reason, requestedUser, now) => this.#events.ended(session, reason, requestedUser, now),
       tick: (now) => this.#tick(now),
       stopping: () => this.#announce("SHUTDOWN"),
-      traced: (trace) => jsonOf(trace.document(this.#server.head(), (at) => timeText(core.world.clock, at))),
+      traced: (trace) =>
+        jsonOf(trace.document(this.#server.head(), (at) => timeText(core.environment.clock, at))),
     };
   }
 
@@ -169,14 +170,16 @@ export class SystemService {
       const { payload, subject } = message;
       if (payload.length > 0 && !isSelected(readValues(payload, NO_OPTIONS), this.#server.self)) return;
       const what = `${subject.split(".").at(-1)} ${truncatedText(textOf(payload))}`.trimEnd();
-      this.options.source.core.world.log.info(`System account request ${what} from ${senderOf(message)}`);
+      this.options.source.core.environment.log.info(
+        `System account request ${what} from ${senderOf(message)}`,
+      );
       const running = run(payload);
       if (running !== undefined) await running;
       if (message.reply.length > 0) this.#respond(message, {});
     } catch (error) {
       this.#failed(message, error);
     }
-    this.options.source.core.world.wakeIn?.(0);
+    this.options.source.core.environment.wakeIn?.(0);
   }
 
   #defer(message: InternalMessage, work: () => Sliced<void>): void {
@@ -202,7 +205,7 @@ export class SystemService {
       return this.#respond(message, { data: null, error: { code: 500, description: error.message } });
     }
     const why = error instanceof Error ? (error.stack ?? error.message) : String(error);
-    this.options.source.core.world.log.error(`System request ${message.subject} failed: ${why}`);
+    this.options.source.core.environment.log.error(`System request ${message.subject} failed: ${why}`);
     this.#respond(message, { error: { code: 500, description: "internal error" } });
   }
 

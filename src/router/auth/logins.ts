@@ -9,7 +9,7 @@ import { Kind } from "../../connection/session/kind.ts";
 import {
   type AskPassword,
   PasswordChecks,
-  type PasswordWorld,
+  type PasswordEnvironment,
 } from "../../connection/session/password-checks.ts";
 import type { LeafOptions } from "../leaf/options.ts";
 import { AccountConnections, type AccountMember, type Admission } from "./account-connections.ts";
@@ -30,10 +30,10 @@ export class Logins {
 
   constructor(
     private readonly core: LoginCore,
-    world: PasswordWorld,
+    environment: PasswordEnvironment,
   ) {
-    this.passwords = new PasswordChecks(world);
-    this.members = new AccountConnections(world.log);
+    this.passwords = new PasswordChecks(environment);
+    this.members = new AccountConnections(environment.log);
   }
 
   /** Returns the login for these credentials, with its account's limits. Returns null if they are refused,

@@ -4,7 +4,7 @@
 // A configured entry `west` begins as one remote. When the server `west/1` answers at one of its URLs, that
 // URL moves to a new remote `west/1`. The remote `west` keeps dialing the other URLs until it has none left.
 
-import type { RemotesContext } from "../../connection/dialing/remotes.ts";
+import type { RemotesEnvironment } from "../../connection/dialing/remotes.ts";
 import {
   type ReachedServer,
   type RemoteAddresses,
@@ -91,13 +91,13 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
   readonly #owners = new UrlOwners();
 
   constructor(
-    private readonly world: RemotesContext & { dial(request: DialRequest): void },
+    private readonly environment: RemotesEnvironment & { dial(request: DialRequest): void },
     private options: GatewayOptions,
     /** Whether the region has a connection to this cluster. */
     private readonly hasInbound: (name: string) => boolean,
     private readonly limits: RegionLimits,
   ) {
-    super(world);
+    super(environment);
     this.reconfigure(options);
   }
 
@@ -275,7 +275,7 @@ export class GatewayRemotes extends ResumableRemotes<GatewayOutbound, GatewayRem
   }
 
   protected dial(remote: GatewayRemote): void {
-    this.world.dial(this.requestFor(remote, remote.round.at(-1)!));
+    this.environment.dial(this.requestFor(remote, remote.round.at(-1)!));
   }
 
   requestFor({ name, urls, outage }: GatewayRemote, url: ServerUrl): DialRequest {

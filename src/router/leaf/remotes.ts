@@ -2,7 +2,7 @@
 // leafnode.md §10.
 
 import { pauseFactor } from "../../connection/dialing/outage.ts";
-import type { RemotesContext } from "../../connection/dialing/remotes.ts";
+import type { RemotesEnvironment } from "../../connection/dialing/remotes.ts";
 import {
   type ReachedServer,
   type RemoteAddresses,
@@ -37,14 +37,14 @@ export class LeafRemotes extends ResumableRemotes<HubSession, LeafRemote> {
   readonly logins: LoginQueue | null;
 
   constructor(
-    private readonly world: RemotesContext & { dialLeaf(request: LeafDialRequest): void },
+    private readonly environment: RemotesEnvironment & { dialLeaf(request: LeafDialRequest): void },
     options: readonly LeafRemoteOptions[],
     areHubsNear = false,
     /** Calls `then` when it is known whether the remote's account exists, which may need a lookup. */
     private readonly resolveAccount = (_: LeafRemote, then: (exists: boolean) => void) => then(true),
   ) {
-    super(world);
-    this.logins = areHubsNear ? new LoginQueue((request) => world.dialLeaf(request)) : null;
+    super(environment);
+    this.logins = areHubsNear ? new LoginQueue((request) => environment.dialLeaf(request)) : null;
     this.all = options.map((each) => new LeafRemote(each, this.random));
     this.ofAccounts = this.all.filter(connectsAccount);
   }
@@ -136,7 +136,7 @@ export class LeafRemotes extends ResumableRemotes<HubSession, LeafRemote> {
   #dial(request: LeafDialRequest): void {
     // The `inspect` connection, which reads the cluster's imports, skips the login queue, because the other
     // connections wait for it.
-    if (this.logins === null || request.remote.options.inspect === true) this.world.dialLeaf(request);
+    if (this.logins === null || request.remote.options.inspect === true) this.environment.dialLeaf(request);
     else this.logins.add(request);
   }
 

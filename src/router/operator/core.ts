@@ -15,7 +15,7 @@ import type { AccountDisk } from "./resolver.ts";
 
 export interface OperatorCore
   extends Pick<RoutingCore, "accounts" | "generations" | "traffic" | "stale" | "leafsOf"> {
-  readonly world: OperatorWorld;
+  readonly environment: OperatorEnvironment;
   readonly options: {
     readonly accounts: AccountsOptions;
     readonly client: Pick<
@@ -31,7 +31,7 @@ export interface OperatorCore
   readonly gateways: { accountAdded(account: number): void } | null;
 }
 
-export interface OperatorWorld {
+export interface OperatorEnvironment {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;

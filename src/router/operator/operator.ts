@@ -96,7 +96,7 @@ export class Operator {
     private readonly core: OperatorCore,
     { trust, preload, directory = null }: OperatorOptions,
   ) {
-    const { clock, log, accountDisk = null } = core.world;
+    const { clock, log, accountDisk = null } = core.environment;
     this.#trust = new Trust(trust);
     this.#bootstrap = directory === null ? null : bootstrapClaims(this.#trust);
     this.#bootstrapAt = directory === null || trust.systemAccount === null ? NEVER : 0;
@@ -114,7 +114,7 @@ export class Operator {
     this.#imports = new AccountImports(core, this.#trust, claimsOf, (key) => this.#startFetch(key));
     this.#storeAll(this.resolver.restore(this.resolver.read()), this.#newlyPreloaded(preload));
     serveResolverRequests(core.system, this.resolver, log);
-    if (directory !== null) this.resolver.peers = new SystemPeers(core.system, core.world.random);
+    if (directory !== null) this.resolver.peers = new SystemPeers(core.system, core.environment.random);
   }
 
   /** Call it after a reload. Adds the known accounts to the new set of local accounts, and stores the
@@ -124,7 +124,7 @@ export class Operator {
     for (const key of this.#known) this.core.users.own.add(this.core.accounts.idOf(key));
     const before = new Set(this.#preloaded.values());
     this.#storeAll([], this.#newlyPreloaded(preload));
-    if (this.resolver.isInMemory && this.core.world.fetchAccount === undefined) {
+    if (this.resolver.isInMemory && this.core.environment.fetchAccount === undefined) {
       for (const key of before.difference(new Set(this.#preloaded.values()))) {
         if (this.resolver.store.delete(key)) this.#deleted(key, VIOLATION);
       }
@@ -143,7 +143,7 @@ export class Operator {
         continue;
       }
       const claims = this.#trust.signedAccount(jwt);
-      if (isRefusal(claims)) this.core.world.log.error(`Account JWT rejected: ${claims.text}`);
+      if (isRefusal(claims)) this.core.environment.log.error(`Account JWT rejected: ${claims.text}`);
       else {
         all.set(jwt, claims.subject);
         added.push({ jwt, claims });
@@ -166,7 +166,7 @@ export class Operator {
     const taken: { key: string; stored: Stored }[] = restored
       .filter((key) => this.#register(this.resolver.store.lastClaims(key)!))
       .map((key) => ({ key, stored: "changed" }));
-    const { log } = this.core.world;
+    const { log } = this.core.environment;
     for (const { jwt, claims } of preload) {
       const { subject: key } = claims;
       // Of two JWTs of the same second, a directory keeps the one on which all resolvers agree.
@@ -250,7 +250,8 @@ export class Operator {
     const problem = jwt === null ? why : this.#verifyAndStore(jwt, key);
     if (jwt !== null && problem !== null) this.#notConfirmed(key);
     const isRoutine = jwt === null && key === this.#trust.systemAccount && this.#bootstrapAt !== NEVER;
-    if (problem !== null && !isRoutine) this.core.world.log.warn(`Account ${key} cannot be used: ${problem}`);
+    if (problem !== null && !isRoutine)
+      this.core.environment.log.warn(`Account ${key} cannot be used: ${problem}`);
     this.#finishFetch(key, waiting, problem !== null);
   }
 
@@ -278,9 +279,9 @@ export class Operator {
     this.#known.delete(key);
     this.#unconfirmed.delete(key);
     core.users.own.delete(core.accounts.idOf(key));
-    core.world.log.warn(`Account ${key} was deleted`);
+    core.environment.log.warn(`Account ${key} was deleted`);
     // The account's clients are about to reconnect, and need not wait for a lookup.
-    this.#rememberMissing(key, core.world.clock.now() + MISSING_MILLIS);
+    this.#rememberMissing(key, core.environment.clock.now() + MISSING_MILLIS);
     this.#closeAll(key, ending);
     this.#imports.deleted(key);
     this.#closeResponses(key);
@@ -290,7 +291,7 @@ export class Operator {
   get deadline(): Millis {
     let earliest = NEVER;
     for (const at of this.#expiries.values())
-      earliest = Math.min(earliest, timeOfDate(this.core.world.clock, at));
+      earliest = Math.min(earliest, timeOfDate(this.core.environment.clock, at));
     for (const { until } of this.#fetching.values()) earliest = Math.min(earliest, until);
     return Math.min(earliest, this.#bootstrapAt, this.#imports.deadline, this.resolver.deadline);
   }
@@ -303,7 +304,7 @@ export class Operator {
       this.#bootstrapAt = now + BOOTSTRAP_MILLIS;
       this.#startFetch(this.#trust.systemAccount!);
     }
-    const date = dateOf(this.core.world.clock);
+    const date = dateOf(this.core.environment.clock);
     for (const [key, at] of this.#expiries) {
       if (at > date) continue;
       this.#expiries.delete(key);
@@ -313,7 +314,7 @@ export class Operator {
   }
 
   #nowSeconds(): number {
-    return Math.floor(dateOf(this.core.world.clock) / MILLIS_PER_SECOND);
+    return Math.floor(dateOf(this.core.environment.clock) / MILLIS_PER_SECOND);
   }
 
   #hasExpired({ expires }: AccountClaims): boolean {
@@ -321,7 +322,7 @@ export class Operator {
   }
 
   #refused({ name }: AccountMember, why: string): null {
-    this.core.world.log.warn(`${name} - ${why}`);
+    this.core.environment.log.warn(`${name} - ${why}`);
     return null;
   }
 
@@ -363,19 +364,19 @@ export class Operator {
   #canFetch(key: string): boolean {
     // An import may name any text, which would become part of the resolver's URL or of a system subject.
     if (!isPublicKey(key, "account")) return false;
-    return this.core.world.fetchAccount !== undefined || this.resolver.looksUp(key);
+    return this.core.environment.fetchAccount !== undefined || this.resolver.looksUp(key);
   }
 
   /** Returns the account's running fetch, or starts one. Returns null if the account cannot be fetched, or if
    *  too many fetches are running. */
   #startFetch(key: string, ip = ""): AccountFetch | null {
-    const { world, system } = this.core;
+    const { environment, system } = this.core;
     const known = this.#fetching.get(key);
     if (known !== undefined) return known;
     if (!this.#canFetch(key) || !this.#fetches.take(ip)) return null;
-    const fetch = { until: world.clock.now() + this.resolver.lookupMillis, ip, logins: [], dials: [] };
+    const fetch = { until: environment.clock.now() + this.resolver.lookupMillis, ip, logins: [], dials: [] };
     this.#fetching.set(key, fetch);
-    if (world.fetchAccount !== undefined) world.fetchAccount(key);
+    if (environment.fetchAccount !== undefined) environment.fetchAccount(key);
     else {
       const done = (jwt: string | null): void => {
         // An empty response to a lookup that has timed out must not end a later one.
@@ -390,14 +391,14 @@ export class Operator {
     this.#fetching.delete(key);
     this.#fetches.giveBack(ip);
     for (const { remote } of logins) this.#waiting.giveBack(remote.ip);
-    if (isMissing) this.#rememberMissing(key, this.core.world.clock.now() + MISSING_MILLIS);
+    if (isMissing) this.#rememberMissing(key, this.core.environment.clock.now() + MISSING_MILLIS);
     for (const arrival of logins) arrival.resume();
     for (const dial of dials) dial();
   }
 
   /** Whether a fetch of the account has failed recently. */
   #isMissing(key: string): boolean {
-    return (this.#notFoundUntil.get(key) ?? 0) > this.core.world.clock.now();
+    return (this.#notFoundUntil.get(key) ?? 0) > this.core.environment.clock.now();
   }
 
   #rememberMissing(key: string, until: Millis): void {
@@ -453,7 +454,7 @@ export class Operator {
       this.#bootstrapAt = NEVER;
     }
     this.#unconfirmed.delete(claims.subject);
-    this.#receivedAt.set(claims.subject, dateOf(this.core.world.clock));
+    this.#receivedAt.set(claims.subject, dateOf(this.core.environment.clock));
     if (claims.expires > 0) this.#expiries.set(claims.subject, claims.expires * MILLIS_PER_SECOND);
     else this.#expiries.delete(claims.subject);
     return this.#addLocal(claims) !== 0;
@@ -477,7 +478,7 @@ export class Operator {
     const claims = this.resolver.store.lastClaims(key);
     if (claims === null) return;
     if (this.#hasExpired(claims)) {
-      this.core.world.log.warn(`Account ${key} has expired`);
+      this.core.environment.log.warn(`Account ${key} has expired`);
       return this.#closeAll(key, EXPIRED);
     }
     this.core.logins.members.review(key, claims.limits, (member) => this.#reviewMember(member, claims));
@@ -489,7 +490,7 @@ export class Operator {
     const refusal = this.#trust.review(user, claims, this.#nowSeconds());
     const permissions = user.usesDefaults ? defaultPermissions(claims) : null;
     if (refusal !== null) {
-      this.core.world.log.warn(`${member.name} - ${refusal.text}`);
+      this.core.environment.log.warn(`${member.name} - ${refusal.text}`);
       // As in nats-server, a client first learns which subscriptions the new default permissions deny.
       if (member.kind !== Kind.Leaf) member.changePermissions(null, permissions);
       const [reason, answer] = ENDINGS[refusal.code] ?? ["Authentication Failure", null];
@@ -543,18 +544,18 @@ class AccountImports {
   get deadline(): Millis {
     let earliest = NEVER;
     for (const at of this.#expiries.values()) earliest = Math.min(earliest, at);
-    return timeOfDate(this.core.world.clock, earliest);
+    return timeOfDate(this.core.environment.clock, earliest);
   }
 
   tick(): void {
-    const date = dateOf(this.core.world.clock);
+    const date = dateOf(this.core.environment.clock);
     for (const [key, at] of this.#expiries) if (at <= date) this.#update(key);
   }
 
   #update(key: string): void {
     const claims = this.claimsOf(key);
     if (claims === null) return;
-    const { clock, log } = this.core.world;
+    const { clock, log } = this.core.environment;
     this.#setExporters(key, new Set(claims.imports.map(({ account }) => account)));
     const nowSeconds = Math.floor(dateOf(clock) / MILLIS_PER_SECOND);
     const { accounts, client } = this.core.options;

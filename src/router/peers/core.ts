@@ -18,7 +18,7 @@ import type { System } from "../system.ts";
 import type { InterestCleanup } from "./interest-cleanup.ts";
 
 export interface PeerCore extends SessionCore {
-  readonly world: PeerWorld;
+  readonly environment: PeerEnvironment;
   /** All open connections by id. */
   readonly sessions: Map<number, Session>;
   readonly logins: Logins;
@@ -32,7 +32,7 @@ export interface PeerCore extends SessionCore {
   ended(session: Session, reason: CloseReason, now: Millis): void;
 }
 
-export interface PeerWorld {
+export interface PeerEnvironment {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;

@@ -32,7 +32,7 @@ function subjectOf(serverId: string, name: string): string {
 }
 
 interface DuplicatesCore
-  extends Pick<PeerCore, "accounts" | "store" | "interest" | "system" | "world">,
+  extends Pick<PeerCore, "accounts" | "store" | "interest" | "system" | "environment">,
     Pick<RoutingCore, "traffic"> {
   readonly gateways: Pick<Gateways, "regions" | "outbounds"> | null;
 }
@@ -167,6 +167,6 @@ export class DuplicateLinks {
 
   #warn(session: LeafSession, text: string): void {
     const fields = { ...session.fields, peer: session.peer.serverName };
-    this.core.world.log.warn(`${session.name} - ${text}`, fields);
+    this.core.environment.log.warn(`${session.name} - ${text}`, fields);
   }
 }

@@ -90,18 +90,18 @@ export class Gateways implements InboundHost, OutboundHost {
   ) {
     this.startWriter = new CommandWriter(options.identity.gateway, 2);
     this.completeWriter = new CommandWriter(options.identity.gateway, 3);
-    this.usage = new WireUsage((account) => core.accounts.text(account), dateOf(core.world.clock));
-    this.#limits = new RegionLimits(this, core.world.log);
+    this.usage = new WireUsage((account) => core.accounts.text(account), dateOf(core.environment.clock));
+    this.#limits = new RegionLimits(this, core.environment.log);
     this.budgets = new RegionBudgets(
       () => this.options,
       () => [...this.outbounds, ...this.inbounds].map(budgetUserOf),
       core.refusals,
     );
     const hasInbound = (name: string): boolean => this.regions.connectsHere(name);
-    this.remotes = new GatewayRemotes(core.world, options, hasInbound, this.#limits);
+    this.remotes = new GatewayRemotes(core.environment, options, hasInbound, this.#limits);
     this.regions = new ReachedRegions(core, this);
     this.identities = new AccountIdentities(core, this);
-    this.#stateLog = new RegionStateLog(core.world.log, () =>
+    this.#stateLog = new RegionStateLog(core.environment.log, () =>
       regionStates({ gateways: this, routes: core.routes }),
     );
   }
@@ -129,7 +129,7 @@ export class Gateways implements InboundHost, OutboundHost {
   }
 
   dialFailed(request: DialRequest, failure: DialFailure, now: Millis): void {
-    this.core.world.log.debug(`Error trying to connect to gateway "${request.remote}": ${failure.why}`);
+    this.core.environment.log.debug(`Error trying to connect to gateway "${request.remote}": ${failure.why}`);
     const remote = this.remotes.all.get(request.remote);
     if (remote !== undefined) this.remotes.dialFailed(remote, failure, now);
   }
@@ -152,7 +152,7 @@ export class Gateways implements InboundHost, OutboundHost {
   countUsage(): void {
     this.usage.countAll(
       [...this.outbounds, ...this.inbounds].map(sendingConnectionOf),
-      dateOf(this.core.world.clock),
+      dateOf(this.core.environment.clock),
     );
   }
 
@@ -163,7 +163,7 @@ export class Gateways implements InboundHost, OutboundHost {
     this.regions.suspectReplacedServers();
     for (const { congestion, egress } of [...this.outbounds])
       if (congestion.update(egress.queue!, this.core.now())) this.distanceMeasured();
-    if (!this.usage.isOver(dateOf(this.core.world.clock))) return;
+    if (!this.usage.isOver(dateOf(this.core.environment.clock))) return;
     this.core.forwarder.flushCounters();
     this.countUsage();
   }
@@ -304,7 +304,7 @@ export class Gateways implements InboundHost, OutboundHost {
     // Regions that logged in before this gateway answered have not received gossip about it yet.
     if (entryOf(this.options, session.gateway) !== undefined)
       for (const inbound of this.inbounds) inbound.announceGateways(session.gateway);
-    this.core.world.log.info(
+    this.core.environment.log.info(
       `${session.name} - Outbound gateway connection to "${session.gateway}" (${session.serverId}) registered`,
       { ...session.fields, peer: session.gateway },
     );
@@ -339,11 +339,11 @@ export class Gateways implements InboundHost, OutboundHost {
   }
 
   inboundPinged(session: GatewayInbound, now: Millis): void {
-    const { pair, world } = this.core;
+    const { pair, environment } = this.core;
     const delay = pair?.pongDelayOf(session, now) ?? 0;
     if (delay === 0) return session.egress.bytes(PONG_LINE);
     session.keepalive.answerAt(now + delay);
-    world.wakeIn?.(delay);
+    environment.wakeIn?.(delay);
   }
 
   inboundEnded(session: GatewayInbound, reason: CloseReason, now: Millis): void {
@@ -374,7 +374,7 @@ export class Gateways implements InboundHost, OutboundHost {
     const peer = gateway === "" ? (session.fields.peer ?? "") : gateway;
     const fields = { ...session.fields, peer, reason };
     const level = reason === OVER_LIMIT.reason ? "debug" : "info";
-    this.core.world.log[level](
+    this.core.environment.log[level](
       `${name} - Gateway connection closed: ${reason} - Remote: "${gateway}"`,
       fields,
     );

@@ -7,7 +7,7 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { below } from "../../lib/random.ts";
 import { ClientSession } from "../client/session.ts";
 import { LeafAccepted } from "../leaf/accepted.ts";
-import type { PeerWorld } from "./core.ts";
+import type { PeerEnvironment } from "./core.ts";
 
 /** Maximum time between two closes, so that closing a few connections does not take minutes. Source:
  *  lameDuckMode. */
@@ -32,7 +32,7 @@ export class LameDuck {
 
   /** `over` is called from tick when no connection is left. The caller must accept no new connections. */
   constructor(
-    private readonly world: Pick<PeerWorld, "log" | "random">,
+    private readonly environment: Pick<PeerEnvironment, "log" | "random">,
     open: readonly Session[],
     { durationMillis, gracePeriodMillis }: LameDuckTimes,
     now: Millis,
@@ -57,11 +57,11 @@ export class LameDuck {
     if (this.#isOver) return;
     if (this.#isGrace && this.#next <= now && !this.#isEmpty) {
       this.#isGrace = false;
-      this.world.log.info("Closing existing clients");
+      this.environment.log.info("Closing existing clients");
     }
     while (this.#next <= now && !this.#isEmpty) {
       this.#left.pop()!.close("Server Shutdown");
-      this.#next += (this.#gapMillis * (100 + below(this.world.random, 100))) / 200;
+      this.#next += (this.#gapMillis * (100 + below(this.environment.random, 100))) / 200;
     }
     if (!this.#isEmpty) return;
     this.#isOver = true;

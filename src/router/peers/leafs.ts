@@ -71,7 +71,7 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
     private readonly core: LeafsCore,
     public options: LeafOptions,
   ) {
-    this.remotes = new LeafRemotes(core.world, options.remotes, core.pair !== null, (remote, then) => {
+    this.remotes = new LeafRemotes(core.environment, options.remotes, core.pair !== null, (remote, then) => {
       const operator = this.#operatorOf(remote.options);
       if (operator === null) then(true);
       else operator.resolve(remote.options.account, then);
@@ -259,7 +259,7 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
 
   replaceDuplicate(session: LeafAccepted): void {
     const namesakes = this.#ready.get(session.account)?.named(session.peer.serverName) ?? [];
-    closeOlderLeafs(session, namesakes, this.core.world.log);
+    closeOlderLeafs(session, namesakes, this.core.environment.log);
   }
 
   checkAccount({ options, peer }: HubSession): string | null {
@@ -281,7 +281,7 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
     this.#ready.get(account)!.add(session);
     this.remotes.ready(session, now);
     const role = session.peer.isSpoke ? "hub" : "spoke";
-    this.core.world.log.info(
+    this.core.environment.log.info(
       `${session.name} - Leafnode connection ${session.solicited ? "created" : "accepted"} for account ` +
         `"${this.core.accounts.text(account)}" with "${session.peer.serverName}", as ${role}`,
       { ...session.fields, peer: session.peer.serverName, account: this.core.accounts.text(account) },
@@ -385,7 +385,7 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
     const said = account === "" ? "" : ` - Account: "${account}"`;
     const peer = session.peer.serverName || (session.fields.peer ?? "");
     const fields = { ...session.fields, peer, account, reason };
-    this.core.world.log.info(`${session.name} - Leafnode connection closed: ${reason}${said}`, fields);
+    this.core.environment.log.info(`${session.name} - Leafnode connection closed: ${reason}${said}`, fields);
     this.core.ended(session, reason, now);
     this.core.cleanup.continueTurn();
   }

@@ -20,7 +20,10 @@ export class PoolCheck {
   #inbox: string | null = null;
 
   constructor(
-    private readonly core: Pick<RoutesCore, "options" | "system" | "accounts" | "ownAccounts" | "world">,
+    private readonly core: Pick<
+      RoutesCore,
+      "options" | "system" | "accounts" | "ownAccounts" | "environment"
+    >,
     private readonly routes: { readonly ready: readonly RouteSession[] },
   ) {}
 
@@ -64,14 +67,14 @@ export class PoolCheck {
 
   /** Logs an error for each `expected` account that exists here but has no dedicated route to that server. */
   #compare({ peer, fields }: RouteSession, expected: ReadonlySet<string>): void {
-    const { accounts, ownAccounts, world } = this.core;
+    const { accounts, ownAccounts, environment } = this.core;
     const routes = this.routes.ready.filter((route) => route.peer.serverId === peer.serverId);
     for (const id of ownAccounts) {
       const account = accounts.text(id);
       if (!expected.has(account) || routes.some(({ share }) => share.slot === account)) continue;
       const text = `Messages of account "${account}" are lost, because its route to "${peer.serverName}" is missing`;
       const fix = "set the same cluster.accounts and system_account on both servers";
-      world.log.error(`${text}: ${fix}`, { ...fields, peer: peer.serverName, account });
+      environment.log.error(`${text}: ${fix}`, { ...fields, peer: peer.serverName, account });
     }
   }
 }

@@ -42,7 +42,7 @@ export class Routes implements RouteHost, RouteTable {
     /** The options of routes, or null if this server is alone in its cluster. */
     public options: RouteOptions | null,
   ) {
-    this.remotes = new RouteRemotes(core.world, options);
+    this.remotes = new RouteRemotes(core.environment, options);
     this.gossip = new ClusterGossip(core, this);
     this.#poolCheck = new PoolCheck(core, this);
   }
@@ -181,7 +181,7 @@ export class Routes implements RouteHost, RouteTable {
     const { slot } = session.share;
     const whose = typeof slot === "string" ? ` for account "${slot}"` : "";
     const line = `${name} - Route to server "${serverName}" (${serverId}) registered${whose}`;
-    this.core.world.log.info(line, { ...fields, peer: serverName });
+    this.core.environment.log.info(line, { ...fields, peer: serverName });
     if (!isFirst) return "ready";
     this.core.knownServers.cluster.joined(session, info);
     this.gossip.introduce(session, info);
@@ -264,7 +264,7 @@ export class Routes implements RouteHost, RouteTable {
   routeEnded(session: RouteSession, reason: CloseReason, now: Millis): void {
     const { name, fields, ready } = session;
     const { serverId, serverName } = session.peer;
-    const { log } = this.core.world;
+    const { log } = this.core.environment;
     this.#waiting.delete(session);
     const isServed = [...this.ready, ...this.#waiting].some((other) => isSame(other, session));
     this.core.knownServers.peers.routeEnded(session);

@@ -1,7 +1,7 @@
 // Tracks the cluster's other servers, configured or learned, and decides when to dial each of them. There is
 // one route or one pool of routes to each server, whichever end opened it. Source: route.md §5, §7.
 
-import { Remote, Remotes, type RemotesContext } from "../../connection/dialing/remotes.ts";
+import { Remote, Remotes, type RemotesEnvironment } from "../../connection/dialing/remotes.ts";
 import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import { isAddress, tlsNameOf } from "../../connection/dialing/tls-name.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
@@ -55,10 +55,10 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
 
   /** `options` is null if this server is alone in its cluster. */
   constructor(
-    private readonly world: RemotesContext & { dialRoute(remote: RouteRemote): void },
+    private readonly environment: RemotesEnvironment & { dialRoute(remote: RouteRemote): void },
     options: RouteOptions | null,
   ) {
-    super(world);
+    super(environment);
     this.reconfigure(options);
   }
 
@@ -120,7 +120,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
   }
 
   protected dial(remote: RouteRemote): void {
-    this.world.dialRoute(remote);
+    this.environment.dialRoute(remote);
   }
 
   protected tryNext(remote: RouteRemote, now: Millis): void {

@@ -23,7 +23,7 @@ export interface LocalServerInfo {
 }
 
 export interface TunnelingCore extends SessionBase {
-  readonly world: {
+  readonly environment: {
     readonly clock: Clock;
     readonly log: Log;
     /** Opens a socket, then calls either the tunnel's dialed() or its dialFailed(). */

@@ -324,7 +324,7 @@ export class Destination extends ResumableRemote<never> {
   }
 
   #endOutage(now: Millis): void {
-    this.connected(this.tunnel.core.world.log, this.words, now);
+    this.connected(this.tunnel.core.environment.log, this.words, now);
     this.enter("connected");
     this.tunnel.updateListener(this);
   }
@@ -340,7 +340,7 @@ export class Destination extends ResumableRemote<never> {
     const fields = { kind: "gateway", peer: this.name } as const;
     // The nats-server starts after its tunnel, so its absence is not logged as an error at first.
     if (isAbsent && (this.outage.attempts + 1) % PROBES_PER_LOG_LINE !== 0) this.outage.failed(reason, now);
-    else if (this.failed(this.tunnel.core.world.log, `Error connecting to ${this.words}`, fields, now))
+    else if (this.failed(this.tunnel.core.environment.log, `Error connecting to ${this.words}`, fields, now))
       this.history.pushOver({ at: now, what: "dial failed", why: this.lastError });
     // Retry more slowly: a wrong gateway name usually lasts until a configuration changes.
     const slower = reason === "Wrong Gateway" ? pauseFactor(this.outage.attempts) : 1;
@@ -355,7 +355,7 @@ export class Destination extends ResumableRemote<never> {
     const why = `${urlKey(dial.url)} refuses the connection: ${lastError}${hint}`;
     const fields = { kind: "gateway", peer: this.name, reason } as const;
     if (this.refusal?.reason !== reason)
-      this.tunnel.core.world.log.error(`Error connecting to ${this.words}: ${why}`, fields);
+      this.tunnel.core.environment.log.error(`Error connecting to ${this.words}: ${why}`, fields);
     this.refusal = { reason, why, since: this.refusal?.since ?? now, lastAt: now };
     this.avoid(dial.url, now);
   }

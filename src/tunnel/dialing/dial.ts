@@ -43,7 +43,7 @@ export class Dial {
     this.remote = destination.isLocalRegion ? "" : destination.name;
     this.outage = destination.outage;
     this.tlsName = tlsNameOf(url.host, destination.urls);
-    destination.tunnel.core.world.dial(this);
+    destination.tunnel.core.environment.dial(this);
   }
 
   /** Aborts the attempt. Neither greeted() nor failed() is called afterwards. */

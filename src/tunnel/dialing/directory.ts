@@ -29,7 +29,9 @@ export class Directory {
 
   constructor(private readonly tunnel: DirectoryContext) {
     this.unlisted = new SeenNames((name) =>
-      tunnel.core.world.log.warn(`Region "${name}" has no entry in gateway.gateways, and is not connected`),
+      tunnel.core.environment.log.warn(
+        `Region "${name}" has no entry in gateway.gateways, and is not connected`,
+      ),
     );
   }
 
@@ -70,7 +72,7 @@ export class Directory {
     const learned = [...all.values()].filter(({ isConfigured }) => !isConfigured).length;
     if (!isPlain || learned >= IMPLICIT_REMOTE_MAX) return this.unlisted.note(name, "", now);
     all.set(name, region);
-    tunnel.core.world.log.info(`Discovered gateway "${name}"`);
+    tunnel.core.environment.log.info(`Discovered gateway "${name}"`);
     tunnel.updateListener(region);
   }
 

@@ -36,7 +36,7 @@ export class LocalRegion extends Destination {
     if (this.tunnel.options.hop !== null) {
       const clusterAddresses = realUrlsIn(info);
       this.learn(clusterAddresses, true);
-      if (id !== "") this.tunnel.core.world.onServerInfo?.({ id, address, clusterAddresses });
+      if (id !== "") this.tunnel.core.environment.onServerInfo?.({ id, address, clusterAddresses });
     }
     if (id === this.server?.id || id === "") return;
     const names = { name: printableName(serverName || id), version: printableName(version) };

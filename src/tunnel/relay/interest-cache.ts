@@ -75,7 +75,7 @@ export class TunnelInterestCache {
    *  groups until that tick. */
   healthChanged(): void {
     this.haveGroupsChanged = true;
-    this.core.world.wakeIn?.(1);
+    this.core.environment.wakeIn?.(1);
   }
 
   /** Runs a task in slices: the first one at once, and the rest in later ticks. The task must yield after
@@ -95,6 +95,6 @@ export class TunnelInterestCache {
     const endsAt = this.core.now() + SLICE_MILLIS;
     for (let i = 0; i < SLICE_STEPS && this.core.now() < endsAt; i++)
       if (task.next().done) return void this.#tasks.delete(task);
-    this.core.world.wakeIn?.(1);
+    this.core.environment.wakeIn?.(1);
   }
 }

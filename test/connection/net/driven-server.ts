@@ -73,7 +73,7 @@ export class DrivenServer {
     const clock = { now: () => this.server.now, after: () => () => {} };
     this.driver = new Driver(clock, ALL_CLEAR, { ...SYSTEM_SOCKETS, afterReads: () => {} });
     this.driver.core = this.server.core;
-    this.server.core.world.flushLarge = (leastBytes) => this.driver.flushLarge(leastBytes);
+    this.server.core.environment.flushLarge = (leastBytes) => this.driver.flushLarge(leastBytes);
   }
 
   /** Runs turns until nothing is left to do. */

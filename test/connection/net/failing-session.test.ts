@@ -14,7 +14,7 @@ afterAll(() => Promise.all(drivers.map((driver) => driver.stop(100))));
 /** Two clients of a server whose log handles unexpected errors, as in production. */
 async function pair() {
   const server = new TestServer();
-  Object.assign(server.core.world.log, { errors: new UnexpectedErrors() });
+  Object.assign(server.core.environment.log, { errors: new UnexpectedErrors() });
   const driver = new Driver(new SystemClock(), ALL_CLEAR);
   driver.core = server.core;
   const port = driver.listeners.listen("client", "127.0.0.1", 0);
@@ -40,7 +40,7 @@ test.each(["receive", "arrived", "flushed", "tick"] as const)(
     await first.gone();
     await second.barrier();
     expect(server.core.clients.all.size).toBe(1);
-    expect(server.core.world.log.errors.count).toBeGreaterThan(0);
+    expect(server.core.environment.log.errors.count).toBeGreaterThan(0);
     const told = server.log.filter((line) => line.includes("nobody expected this"));
     expect(told).toHaveLength(1);
     expect(told[0]).toMatch(/^error 127\.0\.0\.1:\d+ - cid:\d+: unexpected error: /);

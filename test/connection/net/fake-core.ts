@@ -87,7 +87,7 @@ export class FakeCore implements RouterCore {
   readonly acceptsLeafs = true;
   readonly clock: Clock = { now: () => performance.now() };
   readonly lines: string[] = [];
-  readonly world = {
+  readonly environment = {
     log: new Log(
       { write: (level, _at, text) => this.lines.push(`${level} ${text}`) },
       this.clock,
@@ -168,7 +168,7 @@ export class FakeCore implements RouterCore {
   #open(remote: Address, of: FakeSession["of"], transport: SessionTransport, script: Script): FakeSession {
     const egress = new Egress(this.arena, this.dirties, PENDING_MAX);
     const id = this.sessions.length + 1;
-    const session = new FakeSession({ id, egress, remote, log: this.world.log, transport, now: 0 }, of);
+    const session = new FakeSession({ id, egress, remote, log: this.environment.log, transport, now: 0 }, of);
     this.sessions.push(session);
     script(session);
     return session;

@@ -109,7 +109,7 @@ test.each([
 
 test("an exception while a resumable link begins closes only that link's session", () => {
   const hub = hubWith("off");
-  Object.assign(hub.server.core.world.log, { errors: new UnexpectedErrors() });
+  Object.assign(hub.server.core.environment.log, { errors: new UnexpectedErrors() });
   const leaf = hub.leaf();
   spyOn(leaf.session, "resumableBegins").mockImplementation(() => {
     throw new Error("nobody expected this");

@@ -101,7 +101,7 @@ test("a turn that is requested during a read takes place afterwards", () => {
 
 test("a session that is made to read inside another read closes, and the log names it", () => {
   const { hub, subscriber, publisher, stranger } = tenants();
-  Object.assign(hub.server.core.world.log, { errors: new UnexpectedErrors() });
+  Object.assign(hub.server.core.environment.log, { errors: new UnexpectedErrors() });
   duringRead(publisher, () => stranger.session.read(Buffer.from(published("own")), hub.server.now));
   publisher.send(published("pay"));
   hub.settle();

@@ -5,7 +5,7 @@ import { TestServer } from "../../support/test-server.ts";
 
 test("a trace contains connection, operation and arguments, but neither payloads nor credentials", () => {
   const server = new TestServer();
-  server.core.world.log.traces = true;
+  server.core.environment.log.traces = true;
   const client = server.client({ name: "s3cret" });
   client.send("SUB foo 1", "PUB foo 6\r\nhidden", "PING");
   const lines = server.logged("<<- [");

@@ -11,7 +11,7 @@ import { TestServer } from "../../support/test-server.ts";
 /** Returns the log after a check every five seconds. */
 function after(checks: readonly Partial<Problem>[][]) {
   const server = new TestServer();
-  const log = new IncidentLog(server.core.world.clock, "east/1");
+  const log = new IncidentLog(server.core.environment.clock, "east/1");
   const losses = new ProblemLosses(log);
   for (const problems of checks) {
     server.now += 5_000;

@@ -165,7 +165,7 @@ test("a verified password is not hashed again, however many connections there ar
   const server = new TestServer({ accounts: USERS });
   const peers = Array.from({ length: 20 }, () => server.client({ user: "guest", pass: "g" }));
   let asked = 0;
-  Object.assign(server.core.world, {
+  Object.assign(server.core.environment, {
     passwordMatches: (given: string, wanted: string) => ++asked > 0 && given === wanted,
   });
   reload(server, { users: [GUEST, BOSS] });
@@ -222,7 +222,7 @@ test("a connection stays open while its password is compared with a new hash, an
     server.client({ user: "guest", pass: "g" }),
     server.client({ user: "boss", pass: "b" }),
   ];
-  Object.assign(server.core.world, {
+  Object.assign(server.core.environment, {
     passwordMatches: (given: string, wanted: string) => () => Promise.resolve(`hash of ${given}` === wanted),
   });
   reload(server, {

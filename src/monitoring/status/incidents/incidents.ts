@@ -29,8 +29,8 @@ export class Incidents {
   readonly #roles: RoleGaps | null;
 
   constructor(private readonly core: AnyCore) {
-    const { regions, pair, world } = core;
-    this.log = new IncidentLog(world.clock, regions.reporter);
+    const { regions, pair, environment } = core;
+    this.log = new IncidentLog(environment.clock, regions.reporter);
     this.#dropped = new DroppedMessages(core, this.log);
     this.#links = new LinkGaps(core, this.log);
     this.#roles = pair && new RoleGaps(pair, this.log);
@@ -66,10 +66,10 @@ export class Incidents {
    * publishing without it, and the messages that it still held were counted when their connections closed.
    */
   restarted({ duty, hasStopped, aliveAt }: PreviousRun): void {
-    const { startedAt, world, leafs } = this.core;
+    const { startedAt, environment, leafs } = this.core;
     if (duty === "none" || (hasStopped && (duty === "shared" || leafs === null))) return;
     const cause = hasStopped ? "stop" : "crash";
-    const endedAt = Math.min(timeOfDate(world.clock, aliveAt), startedAt);
+    const endedAt = Math.min(timeOfDate(environment.clock, aliveAt), startedAt);
     this.log.add({ about: About.Own, cause, at: endedAt });
     if (duty === "shared") return;
     if (this.#roles !== null) this.#roles.restarted(cause, endedAt);

@@ -20,8 +20,8 @@ export const LIMIT_CHECKS = [refusedSubscriptions, largeMessages, exceededBudget
  * and region. An account gets one entry for each limit, with the key as the entry's `code`, because a report
  * groups the problems of accounts by code.
  */
-function exceededBudgets({ refusals, regions, world }: AnyCore): Found[] {
-  const recent = refusals.recent(world.clock.now()).map(({ region, account, what, key, count }) => {
+function exceededBudgets({ refusals, regions, environment }: AnyCore): Found[] {
+  const recent = refusals.recent(environment.clock.now()).map(({ region, account, what, key, count }) => {
     return { region, account, key, fact: `${count} ${what} were refused` };
   });
   const outbounds = regions.connections.flatMap(({ session }) =>

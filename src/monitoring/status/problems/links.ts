@@ -183,17 +183,17 @@ function* serversWithoutGateways({ gateways, routes }: Core): Iterable<Found> {
 }
 
 export function outageOf(
-  { world }: Core,
+  { environment }: Core,
   remote: Remote<unknown, string>,
   peer = remote.name,
 ): Omit<Found, "kind"> {
   const { name: about, reason: code, lastError: why, outage } = remote;
-  const since = outage.since === null ? {} : { since: timeText(world.clock, outage.since) };
+  const since = outage.since === null ? {} : { since: timeText(environment.clock, outage.since) };
   return { about, reason: outageText(peer, { reason: code, why }), code, ...since };
 }
 
-function credentials({ options, world }: Core): Iterable<Found> {
-  return credentialsProblems(options.credentialsFiles ?? [], dateOf(world.clock));
+function credentials({ options, environment }: Core): Iterable<Found> {
+  return credentialsProblems(options.credentialsFiles ?? [], dateOf(environment.clock));
 }
 
 function* loops(core: Core): Iterable<Found> {

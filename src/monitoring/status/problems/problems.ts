@@ -56,7 +56,7 @@ const OF_ROUTER: readonly Check<Core>[] = [
 ];
 
 export function problemsOfServer(source: ProblemSource): Problem[] {
-  const ofProcess = processProblems(source.running(), dateOf(source.core.world.clock));
+  const ofProcess = processProblems(source.running(), dateOf(source.core.environment.clock));
   const ofChecks = source.selfChecks === undefined ? [] : selfCheckProblems(source.selfChecks, source);
   return [...problemsOf(source.core), ...[...ofProcess, ...ofChecks].map(withRemedy)];
 }

@@ -38,7 +38,7 @@ export function* selfCheckProblems(
   { unusableFiles, pendingChanges, waitingKeys, refusedLogins }: SelfCheckResults,
   { core, running }: { readonly core: AnyCore; running(): Running },
 ): Iterable<Found> {
-  const { clock } = core.world;
+  const { clock } = core.environment;
   for (const { peer: about, code, why, since } of refusedLogins) {
     const reason = `the connection to ${about} works, but a new one is refused: ${why}`;
     yield { kind: "next login fails", about, code, reason, since: timeText(clock, since) };

@@ -47,7 +47,7 @@ function redacted(incident: Incident, region: string, isShared: (account: string
  *  the last hour. In both parts the latest comes first. */
 export function lossesOfRegions(core: AnyCore, own: readonly Incident[]): RegionLoss[] {
   const name = core.regions.own;
-  const date = dateOf(core.world.clock);
+  const date = dateOf(core.environment.clock);
   const reports = Map.groupBy(receivedReports(core), ({ gateway }) => regionOf(gateway));
   reports.delete(name);
   // Each server reports the incidents of its whole region. Use the longest list, because a server that has

@@ -105,7 +105,7 @@ export class ReportSender {
     const now = this.core.now();
     const report = shortened(whole);
     const line = reportLine(report);
-    const date = dateOf(this.core.world.clock);
+    const date = dateOf(this.core.environment.clock);
     const incidents = report.incidents?.map((each) => (date - each.end < ONGOING_MILLIS ? each.start : each));
     const facts = JSON.stringify({ ...report, incidents }, (key, value) =>
       isDetail(key) ? undefined : value,

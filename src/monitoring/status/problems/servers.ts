@@ -64,12 +64,12 @@ function* edgeServers(core: Core): Iterable<Found> {
 
 /** `about` identifies the problem, so it does not list several servers, who may come and go. */
 function factsOf(
-  { world }: Core,
+  { environment }: Core,
   all: readonly ServerState[],
   several: string,
 ): Pick<Found, "about" | "since"> {
   const since = all.reduce((first, each) => Math.min(first, each.since!), Number.POSITIVE_INFINITY);
-  return { about: all.length === 1 ? all[0]!.name : several, since: timeText(world.clock, since) };
+  return { about: all.length === 1 ? all[0]!.name : several, since: timeText(environment.clock, since) };
 }
 
 /** Such as "edge-1 (10.0.0.7), 10.0.0.8 and 3 more". */

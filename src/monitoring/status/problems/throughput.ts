@@ -33,7 +33,7 @@ export function* noProgress(core: AnyCore): Iterable<Found> {
   const add = (whose: Whose, stalledSince: Millis, disconnectedAt: Millis): void => {
     if (whose.about === "" || core.now() - disconnectedAt > RECONNECT_MILLIS) return;
     const reason = `the link to ${whose.about} is connected, but what it sends is not acknowledged`;
-    const since = timeText(core.world.clock, stalledSince);
+    const since = timeText(core.environment.clock, stalledSince);
     stalls.set(`${whose.account} ${whose.about}`, { kind: "no progress", ...whose, reason, since });
   };
   for (const [session, whose] of [...regionLinks(core, "inbound"), ...senders(core)]) {
@@ -58,7 +58,12 @@ function* stalledLeafNodes(core: AnyCore): Iterable<Found> {
     if (!isStalled || !(session instanceof LeafAccepted) || session.lastActivity <= stalledSince) continue;
     const whose = whoseLeaf(core, session);
     const reason = `the leaf node ${whose.about} is sending, but does not acknowledge the data sent to it`;
-    yield { kind: "leaf node stalled", ...whose, reason, since: timeText(core.world.clock, stalledSince) };
+    yield {
+      kind: "leaf node stalled",
+      ...whose,
+      reason,
+      since: timeText(core.environment.clock, stalledSince),
+    };
   }
 }
 
@@ -74,7 +79,7 @@ function* bottlenecks(core: AnyCore): Iterable<Found> {
       ...whose,
       ...(core.isTunnel ? { hop: "WAN" } : {}),
       reason,
-      since: timeText(core.world.clock, since),
+      since: timeText(core.environment.clock, since),
     };
   }
 }
@@ -109,7 +114,7 @@ function* tooSlow(core: AnyCore): Iterable<Found> {
       ...whose,
       reason: `the link to ${whose.about} is too slow for its traffic: ${effect}${topTalkerText(queues)}`,
       code: "Link Too Slow",
-      ...(since === NEVER ? {} : { since: timeText(core.world.clock, since) }),
+      ...(since === NEVER ? {} : { since: timeText(core.environment.clock, since) }),
     };
   }
 }

@@ -39,7 +39,7 @@ const RECENT_MILLIS: Millis = 60_000;
 
 /** Lists each delivery fault once, even if it affects several connections. */
 function deliveryFaults(core: TunnelCore): Iterable<Found> {
-  const { tunnel, world } = core;
+  const { tunnel, environment } = core;
   const { freeze } = tunnel.load;
   const faults = [
     faultOfCluster(tunnel),
@@ -51,7 +51,7 @@ function deliveryFaults(core: TunnelCore): Iterable<Found> {
   ];
   const found = new Map<string, Found>();
   for (const { state: _, since, ...fault } of faults.filter((each) => each !== null)) {
-    const begin = since === undefined ? {} : { since: timeText(world.clock, since) };
+    const begin = since === undefined ? {} : { since: timeText(environment.clock, since) };
     found.getOrInsert(`${fault.kind} ${fault.about}`, { ...fault, ...begin });
   }
   return found.values();
@@ -67,7 +67,7 @@ function* missingRegions({ tunnel: { directory } }: TunnelCore): Iterable<Found>
 }
 
 /** Finds dials that fail while other connections show that the region, or our own cluster, works. */
-function* serversDown({ tunnel, world }: TunnelCore): Iterable<Found> {
+function* serversDown({ tunnel, environment }: TunnelCore): Iterable<Found> {
   const { cluster } = tunnel;
   if (faultOfCluster(tunnel) !== null) return;
   for (const destination of [cluster, ...tunnel.regions.values()]) {
@@ -76,7 +76,7 @@ function* serversDown({ tunnel, world }: TunnelCore): Iterable<Found> {
     const outage = isCluster && cluster.outage.attempts > 1 ? outageAt(cluster) : recentRefusal(destination);
     if (outage === null) continue;
     const { name: about } = destination;
-    const since = timeText(world.clock, outage.since!);
+    const since = timeText(environment.clock, outage.since!);
     const reason = outageText(`a server of ${about}`, outage);
     const hop = isCluster ? "local server" : "remote server";
     yield { kind: "server down", about, hop, reason, code: outage.reason, since };
@@ -92,11 +92,11 @@ function* refusedServers(core: TunnelCore): Iterable<Found> {
   }
 }
 
-function* unlisted({ tunnel, world }: TunnelCore): Iterable<Found> {
+function* unlisted({ tunnel, environment }: TunnelCore): Iterable<Found> {
   for (const { name: about, detail, since } of tunnel.directory.unlisted.all) {
     const effect = detail === "refused" ? "its connections are refused" : "this cluster does not learn of it";
     const reason = `region "${about}" has no entry in gateway.gateways, so ${effect}`;
-    yield { kind: "region without entry", about, reason, since: timeText(world.clock, since) };
+    yield { kind: "region without entry", about, reason, since: timeText(environment.clock, since) };
   }
 }
 
@@ -171,7 +171,7 @@ function* atCapacity({ tunnel }: TunnelCore): Iterable<Found> {
   yield { kind: "tunnel at capacity", hop: "local tunnel", reason };
 }
 
-function* congestedLinks({ regions, world }: TunnelCore): Iterable<Found> {
+function* congestedLinks({ regions, environment }: TunnelCore): Iterable<Found> {
   for (const { gateway: about, account, flow, subject, since } of regions.congestedLinks.all.values()) {
     const reason = `it sends more than the link to ${about} can carry, mostly ${flow}${isolationText(account, subject)}`;
     yield {
@@ -180,7 +180,7 @@ function* congestedLinks({ regions, world }: TunnelCore): Iterable<Found> {
       account,
       about,
       reason,
-      since: timeText(world.clock, since),
+      since: timeText(environment.clock, since),
     };
   }
 }

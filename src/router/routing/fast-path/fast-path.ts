@@ -310,7 +310,7 @@ export class FastPath {
 
   #flushLarge(): void {
     this.#outputs.outOfBlocks = false;
-    this.core.world.flushLarge?.(FLUSH_BYTES);
+    this.core.environment.flushLarge?.(FLUSH_BYTES);
   }
 
   /** @hot Returns the sender's scope, the number that stands for it in cache keys. A sender gets a scope of

@@ -26,7 +26,7 @@ export interface RoutingCore extends SessionCore {
   readonly leafs: Pick<LeafHost, "hubAccounts"> | null;
   readonly system: SystemSubscriptions;
   readonly clashes: Clashes;
-  readonly world: {
+  readonly environment: {
     /** Flushes the output of peers with at least this many pending bytes. */
     flushLarge?(leastBytes: number): void;
   };

@@ -78,12 +78,12 @@ test("a connection counts as responsive for as long as this server pauses readin
 function behindWithReads(scene: Scene, millis: Millis): Scene {
   const { server, hub } = scene;
   const readUntil = server.now;
-  server.core.world.readUntil = () => readUntil;
+  server.core.environment.readUntil = () => readUntil;
   hub.readableBytes = 0;
   server.wait(millis);
   hub.resumeReading();
   scene.pass(50);
-  delete server.core.world.readUntil;
+  delete server.core.environment.readUntil;
   return scene.pass(100);
 }
 
