@@ -6,7 +6,7 @@
 
 import { realpathSync } from "node:fs";
 import { isTestedNats } from "../lib/version.ts";
-import { bytes } from "../monitoring/api/format.ts";
+import { bytes, grouped } from "../monitoring/api/format.ts";
 import type { Command, Invocation } from "./command.ts";
 import type { Comparison, OrderCounts } from "./demo/comparison.ts";
 import type { GatewayBox } from "./demo/gateway-box.ts";
@@ -14,6 +14,7 @@ import { NatsServers, VERSION_MIN } from "./demo/nats-servers.ts";
 import { FreePorts, portOf } from "./demo/ports.ts";
 import type { ServerKind } from "./demo/server.ts";
 import type { Out } from "./output.ts";
+import { ownCommand } from "./own-command.ts";
 
 const ORDERS = 100;
 /** The third batch of clicks passes the box's threshold, and the fourth shows the effect. */
@@ -141,7 +142,7 @@ async function showInterest(box: GatewayBox, say: Say): Promise<void> {
 }
 
 async function showModeTransition(box: GatewayBox, threshold: number, say: Say): Promise<void> {
-  const subjects = `${threshold.toLocaleString("en-US")} subjects`;
+  const subjects = `${grouped(threshold)} subjects`;
   say(`
 3. In another account, west publishes to subjects that have no subscribers. In
    optimistic mode, it sends them anyway. After the box has rejected
@@ -210,8 +211,7 @@ function seconds(millis: number): string {
 function programName(): string {
   const inPath = Bun.which("isthmus");
   if (inPath !== null && realpathSync(inPath) === process.execPath) return "isthmus";
-  const words = Bun.isStandaloneExecutable ? [process.execPath] : [process.execPath, Bun.main];
-  return words
+  return ownCommand()
     .map((word) => (/^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
     .join(" ");
 }

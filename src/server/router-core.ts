@@ -29,7 +29,7 @@ import type { LeafSession } from "../router/leaf/session.ts";
 import { Operator } from "../router/operator/operator.ts";
 import { Clients } from "../router/peers/clients.ts";
 import { ClosedReceivers } from "../router/peers/closed-receivers.ts";
-import type { PeerContext } from "../router/peers/context.ts";
+import type { PeerCore } from "../router/peers/core.ts";
 import { Gateways } from "../router/peers/gateways.ts";
 import { InterestCleanup } from "../router/peers/interest-cleanup.ts";
 import { LameDuck, type LameDuckTimes } from "../router/peers/lame-duck.ts";
@@ -40,7 +40,7 @@ import { FastPathMemory } from "../router/routing/fast-path/memory.ts";
 import { Forwarder } from "../router/routing/forward.ts";
 import { ImportTable } from "../router/routing/imports/import-table.ts";
 import { Propagator } from "../router/routing/propagate.ts";
-import type { RoutingHost } from "../router/routing/receivers/host.ts";
+import type { RoutingCore } from "../router/routing/receivers/core.ts";
 import { ReplyWindow } from "../router/routing/receivers/reply-window.ts";
 import { NONE } from "../router/routing/receivers/targets.ts";
 import { ClashWatch } from "../router/sidecar/clashes/clash-watch.ts";
@@ -50,7 +50,7 @@ import { Inspector } from "../router/sidecar/inspector/inspector.ts";
 import { System } from "../router/system.ts";
 import { BaseCore } from "./base-core.ts";
 import { attempt, deadlineOfSessions, tickSessions } from "./deadlines.ts";
-import { failoverHostOf } from "./failover-host.ts";
+import { failoverCoreOf } from "./failover-core.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 import type { RegionView } from "./region-view.ts";
 import { Readiness } from "./router-readiness.ts";
@@ -59,7 +59,7 @@ import { RouterRegions } from "./router-regions.ts";
 /** The empty set, returned for a kind of connection that is not configured. */
 const NO_SESSIONS: ReadonlySet<never> = Object.freeze(new Set<never>());
 
-export class Core extends BaseCore implements PeerContext, RoutingHost {
+export class Core extends BaseCore implements PeerCore, RoutingCore {
   // The store must be created first: only the first few WebAssembly memories of a process grow without being
   // copied.
   readonly store: InterestStore = new InterestStore(this.seed);
@@ -111,11 +111,11 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
   readonly knownServers: KnownServers = new KnownServers(this);
   readonly rulesDigest = new RulesDigest();
 
-  constructor(options: CoreOptions, world: Environment) {
-    super(options, world);
+  constructor(options: CoreOptions, environment: Environment) {
+    super(options, environment);
     this.interest = new Propagator(this);
-    this.cleanup = new InterestCleanup(this.store, this.interest, world.log);
-    this.logins = new Logins(this, world);
+    this.cleanup = new InterestCleanup(this.store, this.interest, environment.log);
+    this.logins = new Logins(this, environment);
     this.users = new ConfiguredUsers(options.accounts, this.accounts);
     for (const account of this.users.own) this.generations.bump(account);
     const cluster = options.gateway?.identity.gateway ?? options.client.cluster;
@@ -125,7 +125,7 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
     this.system = new System(this, this.users.system);
     this.gateways = options.gateway === null ? null : new Gateways(this, options.gateway);
     this.inspector = new Inspector(this);
-    this.failover = new Failover(failoverHostOf(this));
+    this.failover = new Failover(failoverCoreOf(this));
     this.pair = this.failover.pair;
     this.leafs = options.leaf === null ? null : new Leafs(this, options.leaf);
     this.routes = new Routes(this, options.route ?? null);
@@ -193,7 +193,7 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
 
   /** Call it at or after `deadline`, and at least every few hundred milliseconds while bytes are pending. */
   tick(now: Millis, sessions: Iterable<Session> = this.sessions.values()): void {
-    const { log } = this.world;
+    const { log } = this.environment;
     attempt(log, () => this.#dialAll(now));
     tickSessions(sessions, this.options, now);
     for (const part of this.#timedParts) attempt(log, () => part?.tick(now));
@@ -221,7 +221,7 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
   /** Applies new options; identity and listeners must be unchanged. Valid connections stay open. */
   reconfigure(options: CoreOptions): void {
     const { options: before, users } = this;
-    const now = this.world.clock.now();
+    const now = this.environment.clock.now();
     this.options = options;
     this.users = new ConfiguredUsers(options.accounts, this.accounts);
     this.operator?.reconfigure(options.accounts.operator?.preload ?? []);
@@ -253,7 +253,7 @@ export class Core extends BaseCore implements PeerContext, RoutingHost {
   lameDuck(times: LameDuckTimes, now: Millis, over: () => void): void {
     if (this.lame !== null) return;
     this.routes.gossip.announceLameDuck(now);
-    this.lame = new LameDuck(this.world, [...this.sessions.values()], times, now, over);
+    this.lame = new LameDuck(this.environment, [...this.sessions.values()], times, now, over);
   }
 
   override stop(): void {

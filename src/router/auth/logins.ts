@@ -9,14 +9,14 @@ import { Kind } from "../../connection/session/kind.ts";
 import {
   type AskPassword,
   PasswordChecks,
-  type PasswordWorld,
+  type PasswordEnvironment,
 } from "../../connection/session/password-checks.ts";
 import type { LeafOptions } from "../leaf/options.ts";
 import { AccountConnections, type AccountMember, type Admission } from "./account-connections.ts";
 import type { ConfiguredUsers, ConnectingPeer } from "./configured-users.ts";
 import { type AccountsOptions, boundsOf } from "./options.ts";
 
-interface LoginContext extends Pick<SessionCore, "accounts" | "stale"> {
+interface LoginCore extends Pick<SessionCore, "accounts" | "stale"> {
   readonly options: { readonly accounts: AccountsOptions };
   readonly users: ConfiguredUsers;
   readonly operator: { login(credentials: Credentials, from: AccountMember): LoginResult } | null;
@@ -29,11 +29,11 @@ export class Logins {
   readonly members: AccountConnections;
 
   constructor(
-    private readonly core: LoginContext,
-    world: PasswordWorld,
+    private readonly core: LoginCore,
+    environment: PasswordEnvironment,
   ) {
-    this.passwords = new PasswordChecks(world);
-    this.members = new AccountConnections(world.log);
+    this.passwords = new PasswordChecks(environment);
+    this.members = new AccountConnections(environment.log);
   }
 
   /** Returns the login for these credentials, with its account's limits. Returns null if they are refused,

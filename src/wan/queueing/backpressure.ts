@@ -8,7 +8,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Flow, WaitingAccount } from "./backlog.ts";
-import { SURPLUS } from "./constants.ts";
+import { SURPLUS_FRACTION } from "./constants.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 import { isDue, isOverLimit } from "./link-limit.ts";
 import type { MessageSource, Receiver } from "./source.ts";
@@ -70,8 +70,9 @@ export class Backpressure {
     // A region whose messages wait for our own cluster counts as held back, because ClusterBacklog pauses it.
     const isHeldBack = isPaused || (!isLongDistance && source?.clusterBacklog != null);
     // Pausing alone does not bound memory: thousands of sources may each add a message before they pause.
-    const bound = queue.host.backlogBound;
-    if (!isHeldBack || bound.usedBytes > bound.bytesMax * (1 + SURPLUS)) refuseOver(queue, flow, bytesMax);
+    const bound = queue.core.backlogBound;
+    if (!isHeldBack || bound.usedBytes > bound.bytesMax * (1 + SURPLUS_FRACTION))
+      refuseOver(queue, flow, bytesMax);
   }
 }
 
@@ -90,10 +91,10 @@ function tryToPause(source: MessageSource, queue: FlowQueue, account: string): b
  *  is dropped. Otherwise the later messages of the account that pays are dropped too, until the link is back
  *  within the limit. The receiver then sees one gap instead of many, and a small message cannot slip through
  *  after larger ones were dropped. */
-function refuseOver(queue: FlowQueue, flow: Flow, bytesMax: number, surplus = SURPLUS): void {
+function refuseOver(queue: FlowQueue, flow: Flow, bytesMax: number, surplus = SURPLUS_FRACTION): void {
   const { account } = flow.backlog;
-  const { backlogBound } = queue.host;
-  if (queue.isOverBound) backlogBound.makeRoomFor(queue, queue.host.now());
+  const { backlogBound } = queue.core;
+  if (queue.isOverBound) backlogBound.makeRoomFor(queue, queue.core.now());
   const isOver = (): boolean =>
     queue.heldBytes > Math.min(bytesMax, backlogBound.linkBytesMax()) * (1 + surplus);
   if (!isOver() || !isOverLimit(queue, account.name, bytesMax)) return;

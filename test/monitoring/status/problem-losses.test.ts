@@ -11,7 +11,7 @@ import { TestServer } from "../../support/test-server.ts";
 /** Returns the log after a check every five seconds. */
 function after(checks: readonly Partial<Problem>[][]) {
   const server = new TestServer();
-  const log = new IncidentLog(server.core.world.clock, "east/1");
+  const log = new IncidentLog(server.core.environment.clock, "east/1");
   const losses = new ProblemLosses(log);
   for (const problems of checks) {
     server.now += 5_000;
@@ -41,7 +41,7 @@ test("a split cluster has its duration, which the summary puts beside the few co
   );
 });
 
-test("what one check finds, and other problems, make no record", () => {
+test("a problem that only one check finds is not recorded, and neither are other kinds of problem", () => {
   const other = { kind: "imports unknown" };
   expect(after([[SPLIT, other], [REFUSED, other], [other]]).log.all).toEqual([]);
 });

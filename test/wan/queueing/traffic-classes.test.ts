@@ -108,7 +108,7 @@ for (const how of ["with TLS", "without TLS", "encoded", "in fragments"] as cons
       if (!isLost) link.takeAll();
       const left = egress.pendingBytes;
       egress.clear();
-      const { usedBytes } = queue.host.backlogBound;
+      const { usedBytes } = queue.core.backlogBound;
       expect([egress.pendingBytes, usedBytes, countBlocks(link.arena)]).toEqual([0, 0, before]);
       if (isLost && left > 0) return;
       const came = cameOf(latin(how === "encoded" ? decoded(link.stream) : link.stream));
@@ -186,7 +186,7 @@ describe("on a slow link", () => {
     expect((offered.TWO - waiting("TWO")) / (offered.ONE - waiting("ONE"))).toBeCloseTo(1, 0);
   });
 
-  test("an account that uses most of a traffic class loses first, and every loss has a class, account and cause", () => {
+  test("the account that uses most of a traffic class loses first, and every loss has a class, account and cause", () => {
     const link = blocked({
       ...ONE_TRAFFIC_CLASS,
       trafficClasses: [trafficClass("small", { pendingMax: 10_000 })],

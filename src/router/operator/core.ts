@@ -1,4 +1,4 @@
-// The interfaces through which operator mode uses the server and the outside world.
+// The interfaces through which operator mode uses the core and its environment.
 
 import type { CloseReason } from "../../connection/session/close.ts";
 import type { Clock } from "../../lib/clock.ts";
@@ -9,13 +9,13 @@ import type { Logins } from "../auth/logins.ts";
 import type { AccountsOptions } from "../auth/options.ts";
 import type { ClientOptions } from "../client/options.ts";
 import type { Forwarder } from "../routing/forward.ts";
-import type { RoutingHost } from "../routing/receivers/host.ts";
+import type { RoutingCore } from "../routing/receivers/core.ts";
 import type { System } from "../system.ts";
 import type { AccountDisk } from "./resolver.ts";
 
-export interface OperatorContext
-  extends Pick<RoutingHost, "accounts" | "generations" | "traffic" | "stale" | "leafsOf"> {
-  readonly world: OperatorWorld;
+export interface OperatorCore
+  extends Pick<RoutingCore, "accounts" | "generations" | "traffic" | "stale" | "leafsOf"> {
+  readonly environment: OperatorEnvironment;
   readonly options: {
     readonly accounts: AccountsOptions;
     readonly client: Pick<
@@ -31,7 +31,7 @@ export interface OperatorContext
   readonly gateways: { accountAdded(account: number): void } | null;
 }
 
-export interface OperatorWorld {
+export interface OperatorEnvironment {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Log;
