@@ -207,7 +207,7 @@ export class HostileDeployment extends Deployment {
     return sessions;
   }
 
-  /** How much the heap may have grown, by "Memory that peers can use" in limits.md. All servers and the test
+  /** How much the heap may have grown, by "Memory that peers can use" in memory.md. All servers and the test
    *  share one heap, so the bound is stricter than that for one server. */
   #heapBoundBytes(): number {
     let bytes = this.servers.length * this.subscriptionBytes;

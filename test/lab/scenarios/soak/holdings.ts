@@ -19,7 +19,7 @@ export interface Holding {
 
 const MIB = 2 ** 20;
 
-/** Memory has room for the bounded tables of limits.md, and for resumable links that begin to compress: 2 MB
+/** Memory has room for the bounded tables of memory.md, and for resumable links that begin to compress: 2 MB
  *  each. */
 const GROWTH_MAX: Holding = {
   descriptors: 0,
