@@ -23,12 +23,11 @@ useFleet();
 const HOSTS = ["gw-1", "gw-2"];
 const BOXES = HOSTS.flatMap((host) => ["a", "b"].map((letter) => ({ host, letter })));
 
-const blocksIn = (title: string): string[] =>
-  blocksOf(sectionOf(readPage("docs/how-to/boxes.md"), title)).map(({ text }) =>
-    text.replaceAll(".east.example.com", ""),
-  );
-const [ROUTES, START, RELOAD] = blocksIn("Use all cores of a host") as [string, string, string];
-const [DRAIN, RESTART] = blocksIn("Upgrades and maintenance") as [string, string];
+const blocksIn = (page: string, title: string): string[] =>
+  blocksOf(sectionOf(readPage(page), title)).map(({ text }) => text.replaceAll(".east.example.com", ""));
+const [GUIDE, CHECKLIST] = ["docs/how-to/boxes.md", "docs/how-to/box-checklist.md"];
+const [ROUTES, START, RELOAD] = blocksIn(GUIDE, "Use all cores of a host") as [string, string, string];
+const [DRAIN, RESTART] = blocksIn(CHECKLIST, "Restarts and maintenance") as [string, string];
 
 /** The URLs of all four boxes, given the port of the first. */
 const urlsOf = (start: string, port: number): string =>
