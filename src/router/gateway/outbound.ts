@@ -34,6 +34,9 @@ import { RemoteInterest } from "./remote-interest.ts";
 import { RemoteRows } from "./remote-rows.ts";
 import { GatewaySession } from "./session.ts";
 
+/** How long a reload itself may spend on applying new rules to a region's stored interest. */
+const RULES_AT_ONCE_MILLIS: Millis = 5;
+
 export class GatewayOutbound extends GatewaySession {
   readonly kind = Kind.GatewayOutbound;
   /** The connection receives no messages, only interest, which can be millions of lines at a time. */
@@ -158,7 +161,10 @@ export class GatewayOutbound extends GatewaySession {
     if (this.closing !== null) return;
     for (const account of this.host.accountsWithLeafs())
       if (changes.get(account)?.before.isClosed === true) this.askForInterest(account);
-    for (let steps = SNAPSHOT_SLICE_SUBJECTS; steps > 0 && this.hasUnfinishedLine; steps--) this.#step();
+    const { clock } = this.log;
+    const until = clock.now() + RULES_AT_ONCE_MILLIS;
+    for (let i = 0; i < SNAPSHOT_SLICE_SUBJECTS && this.hasUnfinishedLine && clock.now() < until; i++)
+      this.#step();
     // Schedule a flush, so that the driver continues the unfinished work.
     this.egress.mark();
   }

@@ -19,6 +19,8 @@ const KINDS = Object.values(InterestKind);
 
 /** Listing this many queue groups takes about as long as writing one subject. */
 const GROUPS_PER_SUBJECT = 8;
+/** Checking this many bytes of a long subject against rules or permissions takes about as long, too. */
+const BYTES_PER_SUBJECT = 256;
 
 /** `Snapshot` describes one snapshot: its account, and what the protocol does with each subject. */
 export abstract class InterestSender<Snapshot extends { readonly account: number }> {
@@ -70,6 +72,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     this.subjectLength = store.subjectLength(node);
     if (this.subject.length < this.subjectLength) this.subject = new Uint8Array(this.subjectLength * 2);
     store.copySubject(node, this.subject, 0);
+    this.countLength(this.subjectLength);
     if (!this.wantsSubject(snapshot)) return;
     this.#listQueues(node);
     const queue = this.#dueQueues.pop();
@@ -80,8 +83,15 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
    *  so the group is looked up again. A group that was added since then has been sent as a change. */
   #continueSubject(snapshot: Snapshot): void {
     const queue = this.#dueQueues.pop()!;
+    this.countLength(this.subjectLength);
     const node = this.core.store.node(snapshot.account, this.subject, 0, this.subjectLength);
     if (node !== 0 && this.isSubscribed(node, queue)) this.writeGroup(snapshot, node, queue);
+  }
+
+  /** Charges a subject's length in bytes to the current slice. The limit on a slice's output does not bound
+   *  this work, because a subject may be checked and then left out. */
+  protected countLength(bytes: number): void {
+    this.subjectsLeft -= Math.floor(bytes / BYTES_PER_SUBJECT);
   }
 
   /** Called when the last line of a snapshot is written. */

@@ -162,6 +162,7 @@ export abstract class PacedInterestSender<
   #write(account: number, change: DeferredChange): void {
     const { pattern, queue, origin, didExist, didEnd, weight } = change;
     this.subjectsLeft -= this.costOf(account, change);
+    this.countLength(pattern.length);
     const subject = Buffer.from(pattern, "latin1");
     if (didExist && weight > 0) {
       // Interest that has ended and begun again may have moved behind the cursor of a snapshot, which would

@@ -1,9 +1,9 @@
 // A reload changes the rules of open connections. Afterwards, both sides have the interest that a new
 // connection would give them, and nothing that is denied leaves any more.
 
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import fc from "fast-check";
-import type { GatewayRuleOptions } from "../../../src/access/border/rules.ts";
+import { type GatewayRuleOptions, SubjectRules } from "../../../src/access/border/rules.ts";
 import { DEFAULT_BUDGET, UNTRUSTED_BUDGET } from "../../../src/access/budgets/region-budget.ts";
 import type { GatewayOptions } from "../../../src/connection/gateway/options.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
@@ -337,6 +337,20 @@ test("new rules are applied to stored interest in slices, before the region's ne
   reload(server, { allow: ["a.*"] });
   region.send("RS- $G a.4999");
   expect(region.session.interestCount).toBe(4_999);
+});
+
+test("a reload stops applying new rules to stored interest when its time is over", () => {
+  const server = serverWith({});
+  const region = wanting(server, ...Array.from({ length: 200 }, (_, i) => `a.${i}`));
+  // Each check takes a millisecond, as it can for a very long subject.
+  using _ = spyOn(SubjectRules.prototype, "allowsInterest").mockImplementation(() => {
+    server.now++;
+    return false;
+  });
+  reload(server, { deny: ["a.>"] });
+  expect(region.session.interestCount).toBeGreaterThan(100);
+  region.send("PING");
+  expect(region.session.interestCount).toBe(0);
 });
 
 describe("a region reconnects", () => {

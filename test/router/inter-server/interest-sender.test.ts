@@ -4,6 +4,7 @@ import { expect, spyOn, test } from "bun:test";
 import { SubjectRules } from "../../../src/access/border/rules.ts";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { SNAPSHOT_SLICE_BYTES } from "../../../src/lib/limits.ts";
+import { PacedInterestSender } from "../../../src/router/inter-server/paced-interest-sender.ts";
 import { RouteSession } from "../../../src/router/route/session.ts";
 import type { Peer } from "../../support/peer.ts";
 import { connectOf, infoOf, routeInfoOf, TestServer } from "../../support/test-server.ts";
@@ -100,4 +101,33 @@ test("a slice narrows only a few long patterns to an allow list, even if it writ
   using narrowed = spyOn(SubjectRules.prototype, "advertisedParts");
   server.core.reconfigure({ ...options, gateway: allowing(["a.>", "b.>", "c"]).core.options.gateway });
   expect(narrowed.mock.calls.length).toBeWithin(1, 50);
+});
+
+test("a slice checks only a few long subjects against new rules, even if it writes nothing", () => {
+  const server = allowing(["a.>"]);
+  server.inbound("B");
+  server.spoke("edge").send(...times(200, (at) => `LS+ b.${at}.${"x".repeat(60_000)}`));
+  const { options } = server.core;
+  using checked = spyOn(SubjectRules.prototype, "allowsInterest");
+  server.core.reconfigure({ ...options, gateway: allowing(["a.>", "c"]).core.options.gateway });
+  expect(checked.mock.calls.length).toBeWithin(1, 50);
+});
+
+test("a slice checks only a few deferred changes of long subjects, even if it writes nothing", () => {
+  const server = allowing(["a.>"]);
+  const region = blocked(server.inbound("B"), "PING");
+  const edge = server.spoke("edge");
+  edge.send(...times(300, (at) => `LS+ a.${at}.${"x".repeat(60_000)}`));
+  const { options } = server.core;
+  server.core.reconfigure({ ...options, gateway: allowing(["c"]).core.options.gateway });
+  using checked = spyOn(SubjectRules.prototype, "allowsInterest");
+  const counts: number[] = [];
+  const { pump } = PacedInterestSender.prototype;
+  using _ = spyOn(PacedInterestSender.prototype, "pump").mockImplementation(function (this: never) {
+    checked.mockClear();
+    pump.call(this);
+    counts.push(checked.mock.calls.length);
+  });
+  region.resumeReading();
+  expect(Math.max(...counts)).toBeWithin(1, 50);
 });
