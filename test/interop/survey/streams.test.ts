@@ -111,7 +111,7 @@ describe.concurrent("a survey while JetStream has no meta leader", () => {
     const { home, west } = await mirrorWithoutQuorum(cluster);
     using _orders = new Steady(west, "orders", 100, "JSON", 500);
     const { causes, unseen } = await survey(home, SECONDS, ["APP"]);
-    expect(await metaGroupAt(home), "the servers have elected a leader").not.toHaveProperty("leader");
+    expect(await metaGroupAt(home), "the server still has a leader").not.toHaveProperty("leader");
     expect(causes.find(({ name }) => name === "COPY")).toMatchObject({ sampled_bytes_per_second: 0 });
     expect(unseen).toContain("stored messages of APP in east (JetStream is unavailable, so try again later)");
   });
@@ -143,19 +143,17 @@ async function mirrorWithoutQuorum(cluster: SuperCluster) {
   };
   await west.client.request("orders", contentOf("JSON", 500, 0));
   await until("the mirror works", async () => (await errorOfRead()) === "", 20_000);
-  // The meta group grows by one server at a time, and the followers learn its size after the leader. Two
-  // servers that still count three members are a quorum.
+  // A server that has not joined the meta group yet does not count, so the others could still have a quorum.
   const servers = ["east", "west"].flatMap((region) => cluster.servers(region));
   await electsMetaLeader(servers);
-  await until("all servers count four members, and have the leader's log", async () =>
-    (await Promise.all(servers.map(metaGroupAt))).every(
-      ({ leader, cluster_size, replicas = [] }, at) =>
-        cluster_size === 4 && (leader !== servers[at]!.name || replicas.every(({ current }) => current)),
-    ),
+  await until("all servers count four members", async () =>
+    (await Promise.all(servers.map(metaGroupAt))).every(({ cluster_size }) => cluster_size === 4),
   );
   const repairs = await Promise.all([kill(west.other), kill(east.other)]);
   // A leader without a quorum needs up to 20 s to step down, and until then it can win back a follower.
-  await until("west has no meta leader", async () => !(await metaGroupAt(west.holder)).leader, 40_000);
+  // That follower notices up to 9 s later. It serves reads meanwhile, even if the other server refuses them.
+  for (const { holder } of [west, east])
+    await until(`${holder.name} has no meta leader`, async () => !(await metaGroupAt(holder)).leader, 40_000);
   await until("the meta leader is lost", async () => /unavailable/.test(await errorOfRead()), 40_000);
   const before = crossed(cluster).length;
   await until("the gateways have reconnected", async () => {
@@ -167,7 +165,7 @@ async function mirrorWithoutQuorum(cluster: SuperCluster) {
 }
 
 async function metaGroupAt(server: Member) {
-  type Group = { leader?: string; cluster_size: number; replicas?: { current: boolean }[] };
+  type Group = { leader?: string; cluster_size: number };
   return (await monitor<{ meta_cluster: Group }>(server, "jsz")).meta_cluster;
 }
 
