@@ -20,8 +20,8 @@ const LAYOUTS: Readonly<Record<string, Partial<Layout>>> = {
 
 test("the decision record says how many import scenarios behave as they do with gateways", () => {
   const page = readPage("docs/develop/decisions/0029-imports-of-the-cluster.md");
-  expect(page).toContain(`[${SHAPES.length} shapes]`);
-  expect(page).toContain(`now ${SHAPES.filter(({ sidecars }) => sidecars === undefined).length} are`);
+  const same = SHAPES.filter(({ sidecars }) => sidecars === undefined);
+  expect(page).toContain(`${same.length} of [${SHAPES.length} shapes]`);
 });
 
 for (const [title, layout] of Object.entries(LAYOUTS)) {
