@@ -113,3 +113,33 @@ function split(pair: string): [string, string] {
   const [a, b] = pair.split(" ");
   return [a!, b!];
 }
+
+test.each([
+  ["matches", matches],
+  ["covers", covers],
+  ["collides", collides],
+] as const)("%s finds the end of a token of any length", (_, relation) => {
+  for (const length of [255, 256, 257, 60_000]) {
+    const token = "x".repeat(length);
+    expect(ask(relation, "*.b", `${token}.b`)).toBe(true);
+    expect(ask(relation, "*.b", `${token}.c`)).toBe(false);
+    expect(ask(relation, "*.*", token)).toBe(false);
+    expect(ask(relation, `a.${token}`, `a.${token}`)).toBe(true);
+    expect(ask(relation, `a.${token}`, `a.${token}x`)).toBe(false);
+  }
+});
+
+test("a long token is not read byte by byte for each pattern", () => {
+  const subject = bytesOf(`${"x".repeat(60_000)}.b`);
+  let reads = 0;
+  const counted = new Proxy(subject, {
+    get(target, key) {
+      reads++;
+      const value = Reflect.get(target, key);
+      return typeof value === "function" ? value.bind(target) : value;
+    },
+  });
+  for (const relation of [matches, covers, collides])
+    expect(relation(bytesOf("*.b"), 0, 3, counted, 0, subject.length)).toBe(true);
+  expect(reads).toBeLessThan(3_000);
+});

@@ -3,6 +3,10 @@
 
 import { DOT, GREATER, STAR } from "../../lib/ascii.ts";
 
+/** The rest of a longer token is searched natively, which allocates a view but is many times as fast. A token
+ *  may be 64 KiB long, and be compared with thousands of patterns. */
+const SHORT_TOKEN_BYTES = 256;
+
 /** Reports whether the pattern p[pFrom, pTo) matches the literal subject s[sFrom, sTo). */
 export function matches(
   p: Uint8Array,
@@ -77,8 +81,7 @@ export function collides(
   for (;;) {
     const aEnd = tokenEnd(a, i, aTo);
     const isStar = aEnd - i === 1 && a[i] === STAR;
-    // b's token may be 64 KiB long and be compared with thousands of patterns. So stop scanning it once it is
-    // longer than a's token, when the two can no longer be equal.
+    // Stop scanning b's token once it is longer than a's, when the two can no longer be equal.
     const bEnd = tokenEnd(b, j, isStar ? bTo : Math.min(bTo, j + (aEnd - i) + 1));
     if (isTail(a, i, aEnd, aTo) || isTail(b, j, bEnd, bTo)) return true;
     const either = isStar || (bEnd - j === 1 && b[j] === STAR);
@@ -90,9 +93,11 @@ export function collides(
 }
 
 function tokenEnd(buf: Uint8Array, from: number, to: number): number {
-  let i = from;
-  while (i < to && buf[i] !== DOT) i++;
-  return i;
+  const shortEnd = Math.min(to, from + SHORT_TOKEN_BYTES);
+  for (let i = from; i < shortEnd; i++) if (buf[i] === DOT) return i;
+  if (shortEnd === to) return to;
+  const dot = buf.subarray(shortEnd, to).indexOf(DOT);
+  return dot === -1 ? to : shortEnd + dot;
 }
 
 function isTail(buf: Uint8Array, from: number, end: number, to: number): boolean {
