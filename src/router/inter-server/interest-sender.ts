@@ -10,6 +10,7 @@ import type { SessionCore } from "../../connection/session/core.ts";
 import { InterestKind } from "../../connection/session/kind.ts";
 import type { Cursor } from "../../interest/store.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
 import { SERVER_LINE_BYTES, SNAPSHOT_SLICE_BYTES, SNAPSHOT_SLICE_SUBJECTS } from "../../lib/limits.ts";
 import { type InterestLine, interestLineBytes, writeInterest } from "../../protocol/interest-writer.ts";
 import type { Egress } from "../../wan/queueing/egress.ts";
@@ -21,6 +22,9 @@ const KINDS = Object.values(InterestKind);
 const GROUPS_PER_SUBJECT = 8;
 /** Checking this many bytes of a long subject against rules or permissions takes about as long, too. */
 const BYTES_PER_SUBJECT = 256;
+/** A slice also ends after this time, because a check against thousands of permissions can be slow. The time
+ *  is generous, so that it does not end ordinary slices on a busy host. */
+const SLICE_MILLIS: Millis = 50;
 
 /** `Snapshot` describes one snapshot: its account, and what the protocol does with each subject. */
 export abstract class InterestSender<Snapshot extends { readonly account: number }> {
@@ -132,7 +136,9 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   /** Like pump(), but continues the current slice instead of starting a new one. This bounds the work of a
    *  caller that adds the snapshots of many accounts in a row. */
   continueSlice(): void {
+    const endsAt = this.#hasSnapshots ? this.core.now() + SLICE_MILLIS : 0;
     while (this.#hasSnapshots && this.hasRoom) {
+      if (this.core.now() > endsAt) this.subjectsLeft = 0;
       if (this.isDeferred(this.#snapshots[this.#at]!.account) && !this.#overtake()) return;
       const snapshot = this.#snapshots[this.#at]!;
       // mark() schedules a flush, which calls pump() again even if this call has written nothing.

@@ -4,7 +4,9 @@ import { expect, spyOn, test } from "bun:test";
 import { SubjectRules } from "../../../src/access/border/rules.ts";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { SNAPSHOT_SLICE_BYTES } from "../../../src/lib/limits.ts";
+import { InterestSender } from "../../../src/router/inter-server/interest-sender.ts";
 import { PacedInterestSender } from "../../../src/router/inter-server/paced-interest-sender.ts";
+import { LeafSession } from "../../../src/router/leaf/session.ts";
 import { RouteSession } from "../../../src/router/route/session.ts";
 import type { Peer } from "../../support/peer.ts";
 import { connectOf, infoOf, routeInfoOf, TestServer } from "../../support/test-server.ts";
@@ -130,4 +132,22 @@ test("a slice checks only a few deferred changes of long subjects, even if it wr
   });
   region.resumeReading();
   expect(Math.max(...counts)).toBeWithin(1, 50);
+});
+
+test("a slice ends on time if its subjects are slow to check", () => {
+  const server = new TestServer({});
+  server.client().send(...times(500, (at) => `SUB a.${at} ${at}`));
+  // Each check takes a millisecond, as it can with thousands of permissions that begin with a wildcard.
+  using _ = spyOn(LeafSession.prototype, "maySendInterest").mockImplementation(() => ++server.now > 0);
+  const counts: number[] = [];
+  const { continueSlice } = InterestSender.prototype;
+  using _slices = spyOn(InterestSender.prototype, "continueSlice").mockImplementation(function (this: never) {
+    const from = server.now;
+    continueSlice.call(this);
+    counts.push(server.now - from);
+  });
+  const edge = server.rawLeaf();
+  edge.send(connectOf("edge"));
+  expect(edge.received().filter((line) => line.startsWith("LS+ a.")).length).toBe(500);
+  expect(Math.max(...counts)).toBeWithin(1, 60);
 });
