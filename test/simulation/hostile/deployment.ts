@@ -45,6 +45,9 @@ const FAILOVER_MILLIS = 500;
 const SLOW_MILLIS = 4_500;
 /** What the broken leaf node connections that wait to be resumed may hold, apart from the largest. */
 const DISCONNECTED_BYTES = 128 * 1024 * 1024;
+/** The limit of an account's open requests to imported services at one server, and the memory of one. */
+const OPEN_REQUESTS_MAX = 65_536;
+const OPEN_REQUEST_BYTES = 256;
 const HONEST_COUNT = 100;
 const REQUEST_COUNT = 8;
 
@@ -225,6 +228,8 @@ export class HostileDeployment extends Deployment {
           kind === Kind.Leaf && remote.ip === HOSTILE && disconnectedAt !== NEVER,
       );
       bytes += Math.min(waiting.length * LIMITS.pendingBytes, DISCONNECTED_BYTES + LIMITS.pendingBytes);
+      const openRequests = core.isTunnel ? 0 : core.forwarder.importRouter.answers.size;
+      bytes += Math.min(openRequests, OPEN_REQUESTS_MAX) * OPEN_REQUEST_BYTES;
     }
     return bytes;
   }
