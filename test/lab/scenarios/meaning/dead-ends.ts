@@ -34,14 +34,16 @@ export function isDeadEnd(sites: readonly Site[], step: JetStreamStep): boolean 
 export function withUsableFlags(site: Site, sites: readonly Site[], steps: readonly Step[]): Site {
   const own = steps.filter((step) => step.kind === "jetstream").filter(({ home }) => home === site.name);
   const remote = own.filter(({ client }) => siteOf(sites, client.server) !== site);
+  const hasSidecars = sites.some(({ name }) => name.startsWith(`${site.name}/`));
+  const crossesGateway = ({ client }: JetStreamStep): boolean =>
+    hasSidecars || [site, siteOf(sites, client.server)].some(({ gateway }) => gateway !== undefined);
   // The reply of a new consumer's delivery matches that consumer's own subscription, so it gets a routing
   // prefix at a gateway. A nats-server's import then does not recognize the reply. Source:
   // shouldMapReplyForGatewaySend in gateway.go of nats-server 2.15.4.
-  const isLost = ({ path, operation }: JetStreamStep): boolean =>
-    site.gateway !== undefined && path === "import" && /consumer|worker/.test(operation);
+  const isLost = (step: JetStreamStep): boolean =>
+    crossesGateway(step) && step.path === "import" && /consumer|worker/.test(step.operation);
   // With nats-servers as its sidecars, a push consumer can deliver a message three times after one NAK, where
   // it delivers it once with Isthmus. This happens in an account whose acknowledgements its cluster imports.
-  const hasSidecars = sites.some(({ name }) => name.startsWith(`${site.name}/`));
   const isRepeated = ({ path, operation, owner }: JetStreamStep): boolean =>
     hasSidecars &&
     path === "domain" &&
