@@ -57,6 +57,8 @@ describeInBrowser("the dashboard", () => {
       const inbounds = await Promise.all(boxes.map(async (box) => (await gatewayz(box)).inbound_gateways));
       const page = await open(boxes[inbounds.findIndex((each) => each?.["west"] === undefined)]!);
       await untilShown(page, ".tile", "Edges connected2 of 2");
+      // The other box passes on its peers once a second, so this name can arrive later than the edges.
+      await untilShown(page, ".card .member", "west1");
       await untilShown(page, ".health.is-up", "No known problems");
       expect(await page.locator(".card .badge").allTextContents()).toEqual(["Connected", "Connected"]);
       expect(await wireStyles(page)).toEqual(["solid", "solid"]);
