@@ -130,7 +130,8 @@ export function leafConnect(fields: Fields): LeafConnect {
     sig: text(fields, "sig"),
     headers: flag(fields, "headers"),
     isHub: flag(fields, "is_hub"),
-    denyPub: subjects(fields, "deny_pub"),
+    // A shortened list does no harm, because the solicitor drops these messages too.
+    denyPub: subjects(entries(fields, "deny_pub")),
     isolate: flag(fields, "isolate"),
     compressMode: text(fields, "compress_mode"),
     remoteAccount: text(fields, "remote_account"),
@@ -163,8 +164,11 @@ export function entries(fields: Fields, name: string): string[] | null {
   return taken;
 }
 
-function subjects(fields: Fields, name: string): string[] {
-  return (entries(fields, name) ?? []).filter((subject) => {
+/** Returns the valid subjects in a list. */
+function subjects(list: unknown): string[] {
+  if (!Array.isArray(list)) return [];
+  return list.filter((subject) => {
+    if (typeof subject !== "string") return false;
     const bytes = bytesOf(subject);
     return isValidSubject(bytes, 0, bytes.length);
   });
@@ -172,11 +176,12 @@ function subjects(fields: Fields, name: string): string[] {
 
 /** Reads a permission. `emptyIsAll` says whether an empty `allow` list allows everything or nothing:
  *  nats-server reads it as everything in `import`, and as nothing in `export`. A list whose entries we all
- *  dropped as invalid always allows nothing, so that a restriction never turns into a permission. */
+ *  dropped as invalid always allows nothing, so that a restriction never turns into a permission. The
+ *  lists are limited only by the length of the line, because the hub enforces every entry. */
 function permission(fields: Fields, name: string, emptyIsAll: boolean): LeafPermission | null {
   const members = membersOf(fields.get(name));
   if (members === null) return null;
   const given = members.get("allow");
   const isAll = !Array.isArray(given) || (emptyIsAll && given.length === 0);
-  return { allow: isAll ? null : subjects(members, "allow"), deny: subjects(members, "deny") };
+  return { allow: isAll ? null : subjects(given), deny: subjects(members.get("deny")) };
 }

@@ -208,7 +208,7 @@ test("an empty allow list has the same meaning as for a spoke of nats-server", (
 });
 
 test("an allow list with only invalid subjects allows none", () => {
-  for (const allow of [["a..b"], [7], ["k q1"], [""], ["x".repeat(4_097)]]) {
+  for (const allow of [["a..b"], [7], ["k q1"], [""]]) {
     expect(infoOf({ import: { allow }, export: { allow } })).toMatchObject({
       import: { allow: [], deny: [] },
       export: { allow: [], deny: [] },
@@ -230,18 +230,19 @@ test("invalid subjects are removed, and the others keep their order", () => {
   expect(leafConnect(fieldsOf(JSON.stringify({ deny_pub: mixed }))).denyPub).toEqual(left);
 });
 
-test("the number and length of list entries are limited", () => {
+test("the number and length of list entries are limited, except in a hub's permissions", () => {
   const many = Array.from({ length: 3_000 }, (_, i) => `s${i}`);
   const first = many.slice(0, 1_024);
   const lists = { leafnode_urls: many, ws_connect_urls: many, import: { allow: many, deny: many } };
   expect(infoOf(lists)).toMatchObject({
     urls: first,
     webSocketUrls: first,
-    import: { allow: first, deny: first },
+    import: { allow: many, deny: many },
   });
   expect(leafConnect(fieldsOf(JSON.stringify({ deny_pub: many }))).denyPub).toEqual(first);
   const long = ["a".repeat(4_096), "b".repeat(4_097), "ä".repeat(2_048), "ö".repeat(2_049), "c"];
   expect(infoOf({ leafnode_urls: long }).urls).toEqual([long[0]!, long[2]!, long[4]!]);
+  expect(infoOf({ export: { deny: long } }).export!.deny).toEqual(long);
 });
 
 test("all fields of nats-server's CONNECT are parsed", () => {

@@ -91,6 +91,15 @@ acrossLeafs((pair) => {
       expect(leafInterest(world.tap("HUB").frames("forth"), denied)).toEqual([]);
   });
 
+  test("the last entries of long lists of permissions apply too", async () => {
+    const others = (stem: string) => Array.from({ length: 1_100 }, (_, i) => `${stem}.${i}`);
+    world = await restricted(pair, {
+      publish: { deny: [...others("a"), "up.secret", "down.>", "side.>"] },
+      subscribe: { allow: [...others("b"), "down.open", ...PROBES] },
+    });
+    await onlyAllowed(world, { up: ["up.open"], down: ["down.open"] });
+  });
+
   test("a request that the permissions allow is answered", async () => {
     world = await restricted(pair, {
       publish: { allow: ["svc.>", ...PROBES] },
