@@ -3,6 +3,7 @@
 
 import type { SessionCore } from "../../connection/session/core.ts";
 import type { Cursor } from "../../interest/store.ts";
+import { assert } from "../../lib/assert.ts";
 import { bytesOf } from "../../lib/bytes.ts";
 import { isLoopSubject } from "../../protocol/subject/reserved.ts";
 import { InterestSender } from "../inter-server/interest-sender.ts";
@@ -22,8 +23,9 @@ const SKIPPED_MAX = 32;
 
 interface LeafSnapshot {
   readonly account: number;
-  /** What the snapshot does with the subjects that the peer is permitted to see. */
-  readonly allowed: "add" | "keep" | "withdraw";
+  /** What the snapshot does with the subjects that the peer is permitted to see. "loops" adds only the
+   *  loop detection subjects. */
+  readonly allowed: "add" | "keep" | "withdraw" | "loops";
   /** Returns whether the peer already has a subject's plain line, which must not be sent twice. Only a
    *  repeated snapshot has this test; see again(). */
   readonly wasSent: SubjectTest | null;
@@ -44,6 +46,11 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     super(core, session.egress, ALL_HOLDERS);
   }
 
+  /** Whether the peer may still have interest that its permissions no longer allow. */
+  get isRemovingDenied(): boolean {
+    return this.#removesDenied && !this.isIdle;
+  }
+
   /** Sends the loop detection subject, and then all interest. */
   start(): void {
     const loop = this.host.loopSubject(this.session.account);
@@ -55,17 +62,22 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
   }
 
   /** Sends all interest once more, and removes what permissions no longer allow. `wasSent` tells whether a
-   *  subject was in the earlier snapshots. It is ignored if those snapshots are not finished. */
+   *  subject was in the earlier snapshots, which must be finished. */
   again(wasSent: SubjectTest): void {
+    assert(this.isIdle, "interest is sent again only after the earlier snapshots");
     this.#removesDenied = true;
-    this.#snapshot("add", this.isIdle ? wasSent : null);
+    this.#snapshot("add", wasSent);
   }
 
   /** Removes what permissions no longer allow, after the snapshots that are in progress. */
   removeDenied(): void {
     this.#removesDenied = true;
-    this.enqueue({ account: this.session.account, allowed: "keep", wasSent: null });
-    this.pump();
+    this.#snapshot("keep");
+  }
+
+  /** Sends the loop detection subjects once more, after the snapshots that are in progress. */
+  repeatLoopSubjects(): void {
+    this.#snapshot("loops");
   }
 
   /** Withdraws everything that start() has sent. Returns false if the withdrawal does not fit into one slice,
@@ -80,9 +92,8 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     return this.isIdle;
   }
 
-  /** Drops all pending snapshots, and starts a new one. */
+  /** Starts a snapshot after those that are in progress. */
   #snapshot(allowed: LeafSnapshot["allowed"], wasSent: SubjectTest | null = null): void {
-    this.close();
     this.enqueue({ account: this.session.account, allowed, wasSent });
     this.pump();
   }
@@ -118,6 +129,7 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
 
   /** Returns the kind of line that a snapshot writes for the current subject, or null if it writes none. */
   #lineFor(allowed: LeafSnapshot["allowed"]): "LS+" | "LS-" | null {
+    if (allowed === "loops") return isLoopSubject(this.subject, 0, this.subjectLength) ? "LS+" : null;
     const isAllowed = this.session.maySendInterest(this.subject, 0, this.subjectLength);
     if (isAllowed ? allowed === "keep" : !this.#removesDenied) return null;
     return isAllowed && allowed === "add" ? "LS+" : "LS-";

@@ -22,7 +22,6 @@ import {
   isAccountPing,
   isDomainOwn,
   isJetStreamOwn,
-  isLoopSubject,
   isServersOwn,
   isServiceReply,
   isStatistics,
@@ -327,15 +326,17 @@ export abstract class LeafSession extends CompressibleSession {
   /** Called when the interest that this peer may see in a subject and queue group has changed. `weight` is
    *  the new number of members; 0 if the last member has left. */
   interestChanged(subject: Uint8Array, from: number, to: number, queue: number, weight: number): void {
-    if (!this.ready || this.closing !== null || !this.maySendInterest(subject, from, to)) return;
+    if (!this.ready || this.closing !== null) return;
+    // The snapshot that withdraws denied subjects would no longer find this one.
+    const mayBeDenied = weight === 0 && this.interestSender.isRemovingDenied;
+    if (!mayBeDenied && !this.maySendInterest(subject, from, to)) return;
     if (queue === 0 && !this.#replyInterest.shouldSend(this.account, subject, from, to, weight > 0)) return;
     this.interestSender.write(subject, from, to, queue, weight);
     this.enforcePendingMax();
   }
 
   sendLoopSubjectsAgain(): void {
-    if (this.ready && this.closing === null)
-      this.interestSender.again((...subject) => !isLoopSubject(...subject));
+    if (this.ready && this.closing === null) this.interestSender.repeatLoopSubjects();
   }
 
   /** Whether our interest in this subject may be sent to the peer. */

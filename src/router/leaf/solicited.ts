@@ -27,6 +27,8 @@ export class LeafSolicited extends HubSession {
   override readonly refusedInterest: RefusedInterest = new RefusedInterest(this);
   protected readonly handshake: SolicitedHandshake;
   override readonly imports = SubjectFilter.ALL.alsoDenying({ deny: this.options.denyImports });
+  /** The latest INFO with permissions that permit() has postponed. */
+  #postponed: LeafInfo | null = null;
 
   constructor(
     connection: Connection,
@@ -85,6 +87,7 @@ export class LeafSolicited extends HubSession {
 
   override flushed(now: Millis): void {
     super.flushed(now);
+    if (this.#postponed !== null && this.closing === null) this.permit(this.#postponed);
     this.refusedInterest.flushed();
   }
 
@@ -114,13 +117,19 @@ export class LeafSolicited extends HubSession {
     const hasPermissions = info.import !== null || info.export !== null;
     // A later INFO without permissions only updates the URLs.
     if (this.handshake.isDone && !hasPermissions) return;
+    // As in follow(), permissions that may allow more subjects wait for the snapshots in progress. The first
+    // permissions can only deny subjects.
+    const mayAllowMore = this.rights.hasPermissions;
+    this.#postponed = mayAllowMore && !this.interestSender.isIdle ? info : null;
+    if (this.#postponed !== null) return;
     this.grant({ hasPermissions });
     const before = this.#setFilters({
       in: new SubjectFilter(info.import ?? EVERYTHING).alsoDenying({ deny: denyImports }),
       out: new SubjectFilter(info.export ?? EVERYTHING).alsoDenying({ deny: denyExports }),
     });
     if (!this.ready) return;
-    this.interestSender.again((...subject) => this.maySendInterest(...subject, before));
+    if (mayAllowMore) this.interestSender.again((...subject) => this.maySendInterest(...subject, before));
+    else this.interestSender.removeDenied();
   }
 
   follow(rule: ImportRule): void {

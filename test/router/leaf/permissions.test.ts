@@ -144,6 +144,15 @@ describe("a spoke", () => {
     expect(interest(leaf.received())).toEqual(allowed.map((line) => line.replace("+", "-")));
   });
 
+  test("gets only loop detection subjects when a region reconnects, and no subject that is denied", () => {
+    const server = restricted({ allow: ["up.>"], deny: [] }, EVERYTHING);
+    server.spoke("other", { user: "g", pass: "g" }).send("LS+ $LDS.other", "LS+ up.a", "LS+ secret");
+    const leaf = server.spoke("one", LOGIN);
+    leaf.received();
+    leaf.session.sendLoopSubjectsAgain();
+    expect(leaf.received()).toEqual(["LS+ $LDS.other"]);
+  });
+
   test("with is_hub loses messages on denied subjects without -ERR", () => {
     const server = restricted(publish, subscribe);
     const client = server.client();

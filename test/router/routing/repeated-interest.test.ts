@@ -116,12 +116,58 @@ test("a hub that sends new permissions receives interest only in the newly allow
   expect(peer.received().filter((line) => /^LS. [a-z]+$/.test(line))).toEqual(["LS+ new", "LS- gone"]);
 });
 
-test("when a region reconnects, a hub is sent its loop detection subjects and no duplicate interest", () => {
-  const { server, tell, connect } = world("hub");
-  tell("+a");
+/** Enough interest for several slices. */
+const MANY = Array.from({ length: 10_000 }, (_, i) => `many.${i}.${"x".repeat(50)}`);
+const ADD_MANY = MANY.map((subject) => `+${subject}`);
+
+/** How often the hub counts each subject after these lines. LS- removes only one count. */
+function countsAfter(lines: readonly string[]): Map<string, number> {
+  const counts = new Map<string, number>();
+  for (const line of lines) {
+    const [, sign, subject = ""] = /^LS([+-]) ([a-z]\S*)$/.exec(line) ?? [];
+    const count = (counts.get(subject) ?? 0) + (sign === "+" ? 1 : -1);
+    if (count > 0) counts.set(subject, count);
+    else counts.delete(subject);
+  }
+  return counts;
+}
+
+test.each([
+  ["its first permissions", [["many.>"]], MANY],
+  ["more permissions", [["many.>"], ["many.>", "other"]], [...MANY, "other"]],
+  ["permissions that change back", [["many.>"], ["other"], ["many.>"]], MANY],
+])("a hub that sends %s during a snapshot gets each allowed subject once", (_, lists, allowed) => {
+  const { tell, connect } = world("hub");
+  tell(...ADD_MANY, "+other");
+  const peer = connect(10_000);
+  expect(peer.session.isSnapshotSent).toBe(false);
+  for (const allow of lists) peer.send(leafInfoOf("h", { import: { allow } }));
+  peer.resumeReading();
+  expect(countsAfter(peer.received())).toEqual(new Map(allowed.map((subject) => [subject, 1])));
+});
+
+test("a hub loses interest that ends while we still withdraw what its new permissions deny", () => {
+  const { tell, connect } = world("hub");
+  tell(...ADD_MANY);
   const peer = connect();
+  peer.readableBytes = 0;
+  peer.send(leafInfoOf("h", { import: { allow: ["other"] } }));
+  expect(peer.session.isSnapshotSent).toBe(false);
+  tell(...MANY.map((subject) => `-${subject}`));
+  peer.resumeReading();
+  expect(countsAfter(peer.received()).size).toBe(0);
+});
+
+test.each([
+  ["after", Number.POSITIVE_INFINITY],
+  ["during", 10_000],
+])("a region that reconnects %s a hub's snapshot causes no duplicate interest", (_, readableBytes) => {
+  const { server, tell, connect } = world("hub");
+  tell(...ADD_MANY);
+  const peer = connect(readableBytes);
   for (const leaf of server.core.leafs!.all) leaf.sendLoopSubjectsAgain();
-  expect(signs(peer, "a")).toBe("+");
+  peer.resumeReading();
+  expect(countsAfter(peer.received())).toEqual(new Map(MANY.map((subject) => [subject, 1])));
 });
 
 test("a route's response returns to the leaf node with its prefix, and the interest in the reply ends", () => {
