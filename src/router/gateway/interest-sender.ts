@@ -6,7 +6,6 @@ import { AdvertisedParts, type AdvertisedPattern } from "../../access/border/adv
 import type { SubjectRules } from "../../access/border/rules.ts";
 import type { SessionCore } from "../../connection/session/core.ts";
 import type { Cursor } from "../../interest/store.ts";
-import { LF } from "../../lib/ascii.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { SNAPSHOT_SLICE_BYTES } from "../../lib/limits.ts";
 import type { CommandWriter } from "../../protocol/gateway-writer.ts";
@@ -31,9 +30,6 @@ interface GatewaySnapshot {
 
 /** A bit set of the kinds of subscribers whose interest is advertised to a region. */
 const HOLDERS = RECEIVERS.region.interest;
-
-/** Length of `RS+ ` and of the space after the account. */
-const HEAD_BYTES = 5;
 
 /** A slice of a snapshot may search only a limited number of subjects. This many rows count as one subject if
  *  WebAssembly searches them. */
@@ -144,8 +140,8 @@ export class GatewayInterestSender extends PacedInterestSender<GatewaySnapshot> 
   }
 
   protected override writeNext(snapshot: GatewaySnapshot, cursor: Cursor): boolean {
-    // Under an allow list, one subject may become many lines, so a whole batch of them could take too long.
-    if (snapshot.content !== "plain" || this.rulesOf(snapshot.account).hasAllowList)
+    // Checking a whole batch of subjects against rules could take too long.
+    if (snapshot.content !== "plain" || !this.rulesOf(snapshot.account).isOpen)
       return super.writeNext(snapshot, cursor);
     this.#writePlain(snapshot, cursor);
     return false;
@@ -155,20 +151,9 @@ export class GatewayInterestSender extends PacedInterestSender<GatewaySnapshot> 
    *  subjects. */
   #writePlain({ account }: GatewaySnapshot, cursor: Cursor): void {
     const { egress, core } = this;
-    const rules = this.rulesOf(account);
-    const name = core.accounts.bytes(account);
     const room = SNAPSHOT_SLICE_BYTES - egress.pendingBytes;
     this.#countSearch(account);
-    const written = core.store.writeSnapshot(cursor, name, HOLDERS, room);
-    if (rules.isOpen) return egress.bytes(written);
-    // Copy the lines, because write() may call the store, which would overwrite them.
-    const lines = Buffer.from(written);
-    for (let from = 0; from < lines.length; ) {
-      const end = lines.indexOf(LF, from) + 1;
-      const start = from + HEAD_BYTES + name.length;
-      if (rules.allowsInterest(lines, start, end - 2)) this.write(true, account, lines, start, end - 2, 0);
-      from = end;
-    }
+    egress.bytes(core.store.writeSnapshot(cursor, core.accounts.bytes(account), HOLDERS, room));
   }
 
   /** Charges the search of an account to the current slice, even if none of its interest is sent. This limits

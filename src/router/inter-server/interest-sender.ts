@@ -47,6 +47,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   #isInSnapshot = false;
   /** How many more subjects the current slice may search. Each queue group counts as a subject. */
   protected subjectsLeft = SNAPSHOT_SLICE_SUBJECTS;
+  #millisLeft = SLICE_MILLIS;
 
   constructor(
     protected readonly core: SessionCore,
@@ -98,6 +99,14 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     this.subjectsLeft -= Math.floor(bytes / BYTES_PER_SUBJECT);
   }
 
+  /** Charges the time since `from` to the current slice. Returns the current time. */
+  protected countTime(from: Millis): Millis {
+    const now = this.core.now();
+    this.#millisLeft -= now - from;
+    if (this.#millisLeft < 0) this.subjectsLeft = 0;
+    return now;
+  }
+
   /** Called when the last line of a snapshot is written. */
   protected finished(_snapshot: Snapshot): void {}
 
@@ -129,20 +138,25 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   /** Writes until the slice is full or all snapshots are written. Call it again when the transport has taken
    *  bytes. */
   pump(): void {
-    this.subjectsLeft = SNAPSHOT_SLICE_SUBJECTS;
+    this.beginSlice();
     this.continueSlice();
+  }
+
+  protected beginSlice(): void {
+    this.subjectsLeft = SNAPSHOT_SLICE_SUBJECTS;
+    this.#millisLeft = SLICE_MILLIS;
   }
 
   /** Like pump(), but continues the current slice instead of starting a new one. This bounds the work of a
    *  caller that adds the snapshots of many accounts in a row. */
   continueSlice(): void {
-    const endsAt = this.#hasSnapshots ? this.core.now() + SLICE_MILLIS : 0;
+    let now = this.#hasSnapshots ? this.core.now() : 0;
     while (this.#hasSnapshots && this.hasRoom) {
-      if (this.core.now() > endsAt) this.subjectsLeft = 0;
       if (this.isDeferred(this.#snapshots[this.#at]!.account) && !this.#overtake()) return;
       const snapshot = this.#snapshots[this.#at]!;
       // mark() schedules a flush, which calls pump() again even if this call has written nothing.
       if (this.subjectsLeft-- <= 0 || !this.#step(snapshot)) return this.egress.mark();
+      now = this.countTime(now);
     }
     if (this.isIdle) this.close();
   }

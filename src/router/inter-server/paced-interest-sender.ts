@@ -7,7 +7,7 @@
 // of the peer, so the account's snapshots wait.
 
 import { latin1TextOf } from "../../lib/bytes.ts";
-import { PENDING_INTEREST_BYTES, SNAPSHOT_SLICE_BYTES, SNAPSHOT_SLICE_SUBJECTS } from "../../lib/limits.ts";
+import { PENDING_INTEREST_BYTES, SNAPSHOT_SLICE_BYTES } from "../../lib/limits.ts";
 import { type ChangedInterest, type DeferredChange, DeferredChanges } from "./deferred-changes.ts";
 import { InterestSender } from "./interest-sender.ts";
 
@@ -137,7 +137,7 @@ export abstract class PacedInterestSender<
    *  while an account's rules are being replaced. */
   override pump(): void {
     if (this.#deferred.size === 0 || !this.hasRoom) return super.pump();
-    this.subjectsLeft = SNAPSHOT_SLICE_SUBJECTS;
+    this.beginSlice();
     this.#addedBytes.clear();
     this.#areSnapshotsFirst = !this.#areSnapshotsFirst;
     if (this.#areSnapshotsFirst) this.continueSlice();
@@ -147,7 +147,9 @@ export abstract class PacedInterestSender<
 
   /** Writes one change of each account in turn, until the slice is full. */
   #writeDeferred(): void {
+    let now = this.core.now();
     for (const [account, changes] of this.#deferred) {
+      now = this.countTime(now);
       if (!this.hasRoom) return;
       if (this.subjectsLeft <= 0) return this.egress.mark();
       // An entry that is set again moves to the end of the map, where this loop reaches it again.

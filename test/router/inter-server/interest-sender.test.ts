@@ -76,11 +76,13 @@ test("the work for a route grows only linearly with the leaf node clusters that 
   expect(originFor.mock.calls.length).toBeLessThan(1_000);
 });
 
-/** A server whose regions are under this allow list. */
-function allowing(allow: string[]): TestServer {
-  const rules = [{ name: "rule", permission: { allow, deny: [] } }];
+/** A server whose regions are under these rules. Each account in `names` has a user of the same name. */
+function allowing(allow: string[] | null, deny: string[] = [], names: string[] = []): TestServer {
+  const rules = [{ name: "rule", permission: { allow, deny } }];
   const others = { in: rules, out: [], accounts: null, accountsName: "" };
-  return new TestServer({ gateway: { rules: { others, remotes: new Map() } } });
+  const users = names.map((account) => ({ user: account, password: "p", account }));
+  const accounts = names.length === 0 ? {} : { accounts: { names, users } };
+  return new TestServer({ gateway: { rules: { others, remotes: new Map() } }, ...accounts });
 }
 
 test.each([
@@ -150,4 +152,59 @@ test("a slice ends on time if its subjects are slow to check", () => {
   edge.send(connectOf("edge"));
   expect(edge.received().filter((line) => line.startsWith("LS+ a.")).length).toBe(500);
   expect(Math.max(...counts)).toBeWithin(1, 60);
+});
+
+/** Returns the duration of the longest slice for a region during `act`, if each check of the rules takes a
+ *  millisecond. */
+function longestSlowSlice(server: TestServer, act: () => void): number {
+  using _ = spyOn(SubjectRules.prototype, "allowsInterest").mockImplementation(() => ++server.now > 0);
+  let longest = 0;
+  const timed = (write: () => void) =>
+    function (this: never) {
+      const from = server.now;
+      write.call(this);
+      longest = Math.max(longest, server.now - from);
+    };
+  const [{ pump }, { continueSlice }] = [PacedInterestSender.prototype, InterestSender.prototype];
+  using _begun = spyOn(PacedInterestSender.prototype, "pump").mockImplementation(timed(pump));
+  using _continued = spyOn(InterestSender.prototype, "continueSlice").mockImplementation(
+    timed(continueSlice),
+  );
+  act();
+  return longest;
+}
+
+test("a slice under a deny list ends on time if its subjects are slow to check", () => {
+  const server = allowing(null, ["b"]);
+  server.client().send(...times(500, (at) => `SUB a.${at} ${at}`));
+  const region = server.rawInbound();
+  const connect = () => region.send('CONNECT {"gateway":"B"}', infoOf("B"));
+  expect(longestSlowSlice(server, connect)).toBeWithin(1, 60);
+  expect(region.received().filter((line) => line.startsWith("RS+ $G a.")).length).toBe(500);
+});
+
+test("a slice of deferred changes ends on time if they are slow to check", () => {
+  const server = allowing(["a.>"]);
+  const region = blocked(server.inbound("B"), "PING");
+  const edge = server.spoke("edge");
+  edge.send(...times(100, (at) => `LS+ a.${at}.${"x".repeat(60_000)}`));
+  edge.send(...times(500, (at) => `LS+ a.short.${at}`));
+  expect(longestSlowSlice(server, () => region.resumeReading())).toBeWithin(1, 60);
+  expect(region.received().filter((line) => line.startsWith("RS+ $G a.short.")).length).toBe(500);
+});
+
+test("the accounts of a reload share the time of one slice", () => {
+  const names = times(30, (at) => `T${at}`);
+  const server = allowing(["a.>"], [], names);
+  for (const user of names)
+    server.client({ user, pass: "p" }).send(...times(10, (at) => `SUB c.${at} ${at}`));
+  const region = server.inbound("B");
+  const { gateway } = allowing(["a.>", "c.>"]).core.options;
+  using checked = spyOn(SubjectRules.prototype, "allowsInterest").mockImplementation(() => ++server.now > 0);
+  const from = server.now;
+  server.core.reconfigure({ ...server.core.options, gateway });
+  expect(server.now - from).toBeWithin(1, 60);
+  checked.mockRestore();
+  region.send("PING");
+  expect(region.received()).toContain("RS+ T29 c.9");
 });
