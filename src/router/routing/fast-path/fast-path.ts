@@ -256,7 +256,7 @@ export class FastPath {
    *  if the subject has a slot. Returns 0 if the message must take the slow path. */
   #share(subject: number, length: number, key: number, keyBytes: number, slot: number): number {
     const table = this.#table;
-    if (table.clearIfDue() || !this.#hasTimeToMatch()) return 0;
+    if (table.clearIfDue() || !this.#hasTimeToMatch(length)) return 0;
     const { arena, traffic, seed } = this.core;
     const buf = arena.bytes;
     const start = subject - this.memory.layout.ARENA;
@@ -288,9 +288,9 @@ export class FastPath {
 
   /** @hot Reports whether the sender has time left for another match. The fast path must check this itself,
    *  because a match may take milliseconds, and the session checks the clock only after a slow-path
-   *  message. */
-  #hasTimeToMatch(): boolean {
-    this.#untimedCost += 1 + this.core.interest.matchBudget.of(this.#account);
+   *  message. The subject's length counts too, because each wildcard permission may read all of it. */
+  #hasTimeToMatch(length: number): boolean {
+    this.#untimedCost += 1 + (length >> 2) + this.core.interest.matchBudget.of(this.#account);
     if (this.#untimedCost < UNTIMED_COST_MAX) return true;
     this.#untimedCost = 0;
     return !this.#from!.allowance.isOutOfTime;
