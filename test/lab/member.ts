@@ -2,7 +2,7 @@
 // restart. A nats-server and Isthmus read the same document, because JSON is YAML and Isthmus
 // uses nats-server's keys.
 
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { FLAGS_OF_RUN, withFlags } from "./feature-flags.ts";
 import { ServerProcess } from "./process.ts";
@@ -106,8 +106,10 @@ export class Member {
     await this.write();
   }
 
+  /** Leaves a file with the same text untouched, because a tunnel that watches it would reload. */
   async write(): Promise<void> {
-    await Bun.write(this.file, withFlags(this.#config, this.kind === "2.15" ? FLAGS_OF_RUN : []));
+    const text = withFlags(this.#config, this.kind === "2.15" ? FLAGS_OF_RUN : []);
+    if (!existsSync(this.file) || readFileSync(this.file, "utf8") !== text) await Bun.write(this.file, text);
   }
 
   /** Rewrites the configuration file and makes the running process reload it. Returns the resulting log

@@ -34,6 +34,7 @@ function ask(
   socket.write(`CONNECT ${JSON.stringify({ gateway, user: LOGIN.user, pass, isthmus_tunnel: "ask" })}\r\n`);
   socket.write(`INFO ${JSON.stringify({ isthmus_request: { id: 1, ...request } })}\r\n`);
   let all = Buffer.alloc(0);
+  socket.on("close", () => reject(new Error(`the tunnel has closed the socket after: ${all}`)));
   socket.on("data", (chunk: Buffer) => {
     all = Buffer.concat([all, chunk]);
     const found = /RMSG \S+ 1 (\d+)\r\n|-ERR .*\r\n/.exec(all.toString("latin1"));
