@@ -8,6 +8,7 @@ import manifest from "../../../package.json";
 import type { LoadReport } from "../../../src/cli/load/report.ts";
 import { Authority } from "../../lab/certificates.ts";
 import { ISTHMUS_COMMAND, type Member } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
@@ -171,6 +172,14 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     await before.flows();
     first.process.signal(signal);
     await after.flows().finally(() => first.process.signal("SIGKILL"));
+    // Each end reconnects by itself, and the witness sees only the sender.
+    await until("both ends have reconnected", async () => {
+      type Connz = { connections: { name?: string; subscriptions: number }[] };
+      const { connections } = await monitor<Connz>(second, "connz");
+      return (
+        connections.filter((each) => each.name === "isthmus bench" && each.subscriptions > 0).length === 2
+      );
+    });
     await after.flows();
     process.kill(run.pid, "SIGINT");
     const { reconnects, responseGap } = (await run.ended).report().steps[0]!;

@@ -52,7 +52,9 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNo("promtool", PROMTOOL
       });
     // A box reviews its peers once a second, so it may know the edge server before it knows west's server.
     const knowsAll = [/^isthmus_edges\{.*"up"\} 1$/m, /^isthmus_servers\{region="west",state="up"\} 1$/m];
-    const [east1, east2] = [await scrape(0, ...knowsAll), await scrape(1, ...knowsAll)];
+    // A route is missing for a moment if a second dial replaces it.
+    const hasRoute = /^isthmus_connections\{kind="route"\} 1$/m;
+    const [east1, east2] = [await scrape(0, ...knowsAll, hasRoute), await scrape(1, ...knowsAll, hasRoute)];
     const healthy = await board({ east1, east2 });
     expect(healthy).toMatchObject({
       Clients: { east1: 1, east2: 2 },

@@ -91,6 +91,8 @@ describeWith(
       await startEdge("edge-3", hubs[1]!);
       for (const box of boxes) await untilStatus(box, "all edges", ({ edges }) => edges?.connected === 3);
       await stopped.stop();
+      // Absent servers are listed by the time of their departure, which another box learns with a delay.
+      await untilStatus(boxes[1]!, "edge-1 has left", ({ edges }) => edges?.connected === 2);
       await locked.edit((config) => JSON.parse(JSON.stringify(config).replace(":right@", ":wrong@")));
       await locked.restart();
 

@@ -94,7 +94,7 @@ for (const kind of ["2.15", "isthmus"] as const)
       if (server.running) server.signal("SIGTERM");
       await client.closed();
       await until("it ends", () => !server.running);
-      expect(server.log).toMatch(/Closing existing clients.*Server Exiting/s);
+      await server.logged(/Closing existing clients.*Server Exiting/s);
       expect(server.exitCode).toBe(0);
     });
   });

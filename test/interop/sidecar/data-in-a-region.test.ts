@@ -189,7 +189,8 @@ describeUnless(whyNoPages(), "with the guide's rules in east", () => {
       return expected.every((account) => leaks.has(account));
     };
     await until(`the cards cross in ${expected}`, attempt, RETRIES_MILLIS);
-    await attempt();
+    // A nats-server that is still reloading has no JetStream API for a moment.
+    await until("one more attempt completes", () => attempt().then(() => true), RETRIES_MILLIS);
     expect(IMPORTERS.filter((account) => leaks.has(account))).toEqual(expected);
   }
 

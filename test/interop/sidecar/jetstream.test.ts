@@ -267,12 +267,14 @@ describeWith("two domains with consumers of the same name", ["isthmus", "2.15"],
     return {
       east,
       owed: async () => (await info()).num_ack_pending,
-      /** Adds jobs, asks for them in west, and returns those that arrive. */
-      async work() {
+      /** Adds jobs, asks for them in west, and returns those that arrive, which are at least `expected`. */
+      async work(expected = JOBS) {
         const last = (await info()).delivered.stream_seq + JOBS;
         for (let i = 0; i < JOBS; i++) await jetstream(east).publish(name);
         west.publish(`$JS.east.API.CONSUMER.MSG.NEXT.${name}.worker`, String(JOBS), { reply });
         await until("east has sent the jobs", async () => (await info()).delivered.stream_seq === last);
+        // nats-server counts a delivery before it sends it, so a probe can overtake the jobs.
+        await inbox.has(expected);
         await allReach(east, west);
         return inbox.messages.splice(0);
       },
@@ -296,7 +298,7 @@ describeWith("two domains with consumers of the same name", ["isthmus", "2.15"],
     const notice = await until("the clash is listed", async () => (await entries("ORDERS/worker"))[0]);
     expect([notice.kind, notice.notice, await dropped()]).toEqual(["equal JetStream names", true, 0]);
 
-    expect(await work()).toEqual([]);
+    expect(await work(0)).toEqual([]);
     const { problems } = await untilStatus(pair().active, "a problem", ({ problems }) => problems.length > 0);
     expect(problems.map(({ kind }) => kind)).toEqual(["deliveries dropped"]);
     expect(problems[0]!.remedy).toStartWith("set feature_flags { js_ack_fc_v2: true }");
