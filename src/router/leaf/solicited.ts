@@ -1,6 +1,7 @@
 // A leaf node connection that this server has dialed. It applies the hub's permissions and the import rule,
 // and handles the hub's errors. Source: leafnode.md §5.2, §8.
 
+import { isDeepStrictEqual } from "node:util";
 import { type Permission, SubjectFilter } from "../../access/permissions/permission.ts";
 import { closedEarly, reasonOfError } from "../../connection/session/close.ts";
 import type { Connection } from "../../connection/session/session.ts";
@@ -27,8 +28,6 @@ export class LeafSolicited extends HubSession {
   override readonly refusedInterest: RefusedInterest = new RefusedInterest(this);
   protected readonly handshake: SolicitedHandshake;
   override readonly imports = SubjectFilter.ALL.alsoDenying({ deny: this.options.denyImports });
-  /** The latest INFO with permissions that permit() has postponed. */
-  #postponed: LeafInfo | null = null;
 
   constructor(
     connection: Connection,
@@ -87,7 +86,6 @@ export class LeafSolicited extends HubSession {
 
   override flushed(now: Millis): void {
     super.flushed(now);
-    if (this.#postponed !== null && this.closing === null) this.permit(this.#postponed);
     this.refusedInterest.flushed();
   }
 
@@ -117,17 +115,19 @@ export class LeafSolicited extends HubSession {
     const hasPermissions = info.import !== null || info.export !== null;
     // A later INFO without permissions only updates the URLs.
     if (this.handshake.isDone && !hasPermissions) return;
-    // As in follow(), permissions that may allow more subjects wait for the snapshots in progress. The first
-    // permissions can only deny subjects.
-    const mayAllowMore = this.rights.hasPermissions;
-    this.#postponed = mayAllowMore && !this.interestSender.isIdle ? info : null;
-    if (this.#postponed !== null) return;
-    this.grant({ hasPermissions });
-    const before = this.#setFilters({
+    const permitted = {
       in: new SubjectFilter(info.import ?? EVERYTHING).alsoDenying({ deny: denyImports }),
       out: new SubjectFilter(info.export ?? EVERYTHING).alsoDenying({ deny: denyExports }),
-    });
-    if (!this.ready) return;
+    };
+    const isSame = isDeepStrictEqual(permitted.in.toPermission(), this.rights.permitted.in.toPermission());
+    // The first permissions can only deny subjects. After a later change during a snapshot, we could
+    // not tell which interest lines the hub has.
+    const mayAllowMore = this.rights.hasPermissions && !isSame;
+    if (mayAllowMore && !this.interestSender.isIdle)
+      return this.fail("Configuration Changed", "its permissions changed while we were sending our interest");
+    this.grant({ hasPermissions });
+    const before = this.#setFilters(permitted);
+    if (!this.ready || isSame) return;
     if (mayAllowMore) this.interestSender.again((...subject) => this.maySendInterest(...subject, before));
     else this.interestSender.removeDenied();
   }

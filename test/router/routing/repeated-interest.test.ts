@@ -132,18 +132,38 @@ function countsAfter(lines: readonly string[]): Map<string, number> {
   return counts;
 }
 
-test.each([
-  ["its first permissions", [["many.>"]], MANY],
-  ["more permissions", [["many.>"], ["many.>", "other"]], [...MANY, "other"]],
-  ["permissions that change back", [["many.>"], ["other"], ["many.>"]], MANY],
-])("a hub that sends %s during a snapshot gets each allowed subject once", (_, lists, allowed) => {
-  const { tell, connect } = world("hub");
-  tell(...ADD_MANY, "+other");
+/** A hub that has restricted its imports to `many.>` while our snapshot is in progress. */
+function restrictingHub() {
+  const { server, tell, connect } = world("hub");
+  tell("+other", ...ADD_MANY);
   const peer = connect(10_000);
+  peer.send(leafInfoOf("h", { import: { allow: ["many.>"] }, export: { allow: ["old"] } }));
   expect(peer.session.isSnapshotSent).toBe(false);
-  for (const allow of lists) peer.send(leafInfoOf("h", { import: { allow } }));
+  return { server, peer };
+}
+
+test("a hub that sends its first permissions during a snapshot gets each allowed subject once", () => {
+  const { peer } = restrictingHub();
   peer.resumeReading();
-  expect(countsAfter(peer.received())).toEqual(new Map(allowed.map((subject) => [subject, 1])));
+  expect(countsAfter(peer.received())).toEqual(new Map(MANY.map((subject) => [subject, 1])));
+});
+
+test("a hub's new exports apply at once during a snapshot, which is not repeated", () => {
+  const { server, peer } = restrictingHub();
+  peer.send(leafInfoOf("h", { import: { allow: ["many.>"] }, export: { allow: ["new"] } }), "LS+ new");
+  peer.resumeReading();
+  expect(countsAfter(peer.received())).toEqual(new Map(MANY.map((subject) => [subject, 1])));
+  server.client(LOGIN).send("PUB new 0\r\n");
+  expect(peer.received()).toContain("LMSG new 0");
+});
+
+test("a hub that changes its imports again during a snapshot is dialed again", () => {
+  const { server, peer } = restrictingHub();
+  peer.send(leafInfoOf("h", { import: { allow: ["many.>", "other"] } }));
+  peer.resumeReading();
+  expect(peer.session.closing).toBe("Configuration Changed");
+  server.wait(3_000);
+  expect(server.leafDials.length).toBe(1);
 });
 
 test("a hub loses interest that ends while we still withdraw what its new permissions deny", () => {
