@@ -36,7 +36,7 @@ test("the fast path still works after any number of connections", () => {
   expect(subscriber.received()).toHaveLength(2_000);
 });
 
-test("the fast path checks the sender's time often if subjects are long, because permissions may be slow", () => {
+test("the fast path checks the sender's time often if subjects are long", () => {
   const server = new TestServer({ fastPath: true, gateway: null });
   const { fastPath } = server.core.forwarder;
   server.client().send("SUB a.> 1");
