@@ -119,15 +119,16 @@ export class LeafSolicited extends HubSession {
       in: new SubjectFilter(info.import ?? EVERYTHING).alsoDenying({ deny: denyImports }),
       out: new SubjectFilter(info.export ?? EVERYTHING).alsoDenying({ deny: denyExports }),
     };
-    const isSame = isDeepStrictEqual(permitted.in.toPermission(), this.rights.permitted.in.toPermission());
+    const importsBefore = this.rights.permitted.in.toPermission();
+    const hasSameImports = isDeepStrictEqual(permitted.in.toPermission(), importsBefore);
     // The first permissions can only deny subjects. After a later change during a snapshot, we could
     // not tell which interest lines the hub has.
-    const mayAllowMore = this.rights.hasPermissions && !isSame;
+    const mayAllowMore = this.rights.hasPermissions && !hasSameImports;
     if (mayAllowMore && !this.interestSender.isIdle)
       return this.fail("Configuration Changed", "its permissions changed while we were sending our interest");
     this.grant({ hasPermissions });
     const before = this.#setFilters(permitted);
-    if (!this.ready || isSame) return;
+    if (!this.ready || hasSameImports) return;
     if (mayAllowMore) this.interestSender.again((...subject) => this.maySendInterest(...subject, before));
     else this.interestSender.removeDenied();
   }

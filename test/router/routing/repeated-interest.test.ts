@@ -166,7 +166,7 @@ test("a hub that changes its imports again during a snapshot is dialed again", (
   expect(server.leafDials.length).toBe(1);
 });
 
-test("a hub loses interest that ends while we still withdraw what its new permissions deny", () => {
+test("a hub keeps no interest that ends while we still withdraw what its new permissions deny", () => {
   const { tell, connect } = world("hub");
   tell(...ADD_MANY);
   const peer = connect();
