@@ -31,7 +31,7 @@ test.each(OWNERS)("%s has no public mutable fields", (name, path) => {
 // Other files assign these fields. A setter would only hide that.
 test.each([
   ["Session", "session/session.ts", ["region", "lastError", "tooLargeAt"]],
-  ["LinkInput", "link/link-input.ts", ["diversion", "transport"]],
+  ["LinkInput", "link/link-input.ts", ["transport"]],
 ])("%s has only the listed public mutable fields", (name, path, fields) => {
   expect(writableMembers(name, readFileSync(join(ROOT, "src/connection", path), "utf8"))).toEqual(fields);
 });

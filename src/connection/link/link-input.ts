@@ -11,6 +11,7 @@ import type { Session } from "../session/session.ts";
 import type { Continuation } from "../session/session-link.ts";
 import { CHUNK_BYTES, DeferredInput, FIRST_CHUNK_BYTES } from "./deferred-input.ts";
 import type { InputBudget } from "./input-budget.ts";
+import { type Diversion, INPUT_STAGES, type InputReceiver, type InputStage } from "./input-stages.ts";
 import type { Transport } from "./transport.ts";
 
 /** Minimum time that drain() allows one connection for its deferred input, unless the input budget ends
@@ -29,6 +30,8 @@ const UNPAUSED_BYTES_MAX = 4 * 1024 * 1024;
 /** Maximum time for processing deferred input after the transport has closed. That input is worth reading,
  *  because a peer that refuses us sends the reason last. */
 const LAST_INPUT_MILLIS = 5;
+
+const IGNORE = (): void => {};
 
 /** The states of a link:
  *  - Reading: input goes straight to the session.
@@ -51,10 +54,10 @@ export const LINK_STATES: Readonly<Record<State, Record<Event, State>>> = {
 };
 
 export abstract class LinkInput {
-  /** Receives the input in place of the session. It is for whatever is not the NATS protocol, such as a
-   *  proxy's response or a resumable link's frames. The chunk is valid only during the call. */
-  diversion: ((chunk: Uint8Array) => void) | null = null;
   #state: State = "Reading";
+  #stage: InputStage = "Session";
+  /** Receives the input in place of the session; null in the stage Session. */
+  #receiver: InputReceiver | null = null;
   #session: Session | null = null;
   /** If it is null, only the number of lines is limited, and not the time. */
   #budget: InputBudget | null = null;
@@ -89,6 +92,36 @@ export abstract class LinkInput {
 
   #on(event: Event): void {
     this.#state = LINK_STATES[this.#state][event];
+  }
+
+  get stage(): InputStage {
+    return this.#stage;
+  }
+
+  /** Passes all further input to `receiver` instead of the session. Throws if `stage` cannot follow the
+   *  current stage. */
+  divert(stage: Diversion, receiver: InputReceiver): void {
+    this.#enter(stage, receiver);
+  }
+
+  /** Passes all further input to the session again. Throws if the current stage does not allow that. */
+  endDiversion(): void {
+    this.#enter("Session", null);
+  }
+
+  /** Drops all further input from the transport. No later call changes that. */
+  ignoreInput(): void {
+    this.#stage = "Ignored";
+    this.#receiver = IGNORE;
+  }
+
+  #enter(stage: InputStage, receiver: InputReceiver | null): void {
+    if (this.#stage === "Ignored") return;
+    // This is not an assertion, because a peer that finds a way here must not end the process.
+    if (!INPUT_STAGES[this.#stage].includes(stage))
+      throw new Error(`the input stage ${stage} cannot follow ${this.#stage}`);
+    this.#stage = stage;
+    this.#receiver = receiver;
   }
 
   get hasDeferredInput(): boolean {
@@ -148,7 +181,7 @@ export abstract class LinkInput {
 
   /** Handles the bytes of one read from the transport, after TLS has decrypted them. */
   data(chunk: Uint8Array): void {
-    if (this.diversion !== null) return this.diversion(chunk);
+    if (this.#receiver !== null) return this.#receiver(chunk);
     this.#linesLeft = LINES_MAX;
     this.dataPart(chunk);
   }

@@ -18,11 +18,10 @@ import type { CertificateNames } from "../session/transport.ts";
 import type { TlsDetails } from "../tls/context.ts";
 import type { TlsPolicy } from "../tls/settings.ts";
 import type { InputBudget } from "./input-budget.ts";
+import type { InputReceiver } from "./input-stages.ts";
 import { LinkInput } from "./link-input.ts";
 import type { TcpConnection } from "./tcp-connection.ts";
 import { closeInOrder, type Transport } from "./transport.ts";
-
-const IGNORE = (): void => {};
 
 /** A resumable link, as seen by the connection that carries it. Such a connection has no session of its own:
  *  it passes its input to the resumable link, which may outlive it. */
@@ -93,16 +92,16 @@ export class Link extends LinkInput implements SessionLink {
     this.#host?.received(this);
   }
 
-  /** Begins to carry a resumable link, whose `handler` receives all further input. */
-  carry(carried: CarriedLink, handler: (chunk: Uint8Array) => void): void {
+  /** Begins to carry a resumable link, whose `receiver` gets all further input. */
+  carry(carried: CarriedLink, receiver: InputReceiver): void {
     this.#carried = carried;
-    this.diversion = handler;
+    this.divert("Frames", receiver);
   }
 
   /** Resets the transport without notifying the resumable link that it has carried. */
   stopCarrying(): void {
     this.#carried = null;
-    this.diversion = () => {};
+    this.ignoreInput();
     this.transport.terminate();
   }
 
@@ -268,6 +267,7 @@ export class Link extends LinkInput implements SessionLink {
       return this.closeAfterInput(reason);
     if (session !== null && !isGateClosed) this.readLast(session);
     this.markClosed();
+    this.ignoreInput();
     this.attempt(() => session && this.#endOrPark(session, reason));
     this.transport.terminate();
     this.#carried?.disconnected(reason);
@@ -311,8 +311,8 @@ export class Link extends LinkInput implements SessionLink {
 
   /** Begins an orderly close of the transport, and ignores further input. */
   endOutput(): void {
-    if (this.diversion === IGNORE) return;
-    this.diversion = IGNORE;
+    if (this.stage === "Ignored") return;
+    this.ignoreInput();
     closeInOrder(this.transport, this.tls !== null || this.#isSecuring, this.clock);
   }
 }

@@ -100,12 +100,12 @@ export class TlsAcceptor {
   #acceptEither(waitMillis: Millis | null): void {
     const link = this.#link;
     let timer: Timer | undefined;
-    link.diversion = (chunk) => {
+    link.divert("FirstByte", (chunk) => {
       clearTimeout(timer);
-      link.diversion = null;
+      link.endDiversion();
       if (link.session !== null && chunk[0] !== HANDSHAKE_RECORD) return link.data(chunk);
       if (this.accepting.mayHandshake()) this.#acceptInMemory(chunk);
-    };
+    });
     if (waitMillis === null) return this.accepting.begin(CLEAR);
     timer = setTimeout(() => {
       if (!link.isClosed) this.accepting.begin(CLEAR);
@@ -128,7 +128,7 @@ export class TlsAcceptor {
         driver.planTurn();
       },
     });
-    link.diversion = (chunk) => memory.feed(chunk);
+    link.divert("Ciphertext", (chunk) => memory.feed(chunk));
     link.transport = memory;
     memory.feed(first);
   }

@@ -43,13 +43,13 @@ export function tryGatewayHandshake(driver: Driver, request: DialRequest): Promi
       const { data: link } = socket;
       isSecured = true;
       link.tls = context.detailsOf(socket);
-      link.diversion = (chunk) => {
+      link.divert("Probe", (chunk) => {
         const line = textOf(chunk, 0, Math.min(chunk.length, KEPT_TEXT_MAX)).trimEnd();
         if (line.startsWith("-ERR") && line.includes(REFUSED_CERTIFICATE)) return attempt.fail(line);
         attempt.succeed();
         link.endOutput();
         resolve(null);
-      };
+      });
     });
   });
 }

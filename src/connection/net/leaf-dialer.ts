@@ -54,13 +54,13 @@ export class LeafDialer {
     const { url } = this.request;
     const reply = new ProxyReply();
     const { data: link } = socket;
-    link.diversion = (chunk) => {
+    link.divert("ProxyResponse", (chunk) => {
       const answer = reply.feed(chunk);
       if (answer === null) return;
-      link.diversion = null;
+      link.endDiversion();
       if (answer.refusal !== null) return this.#attempt.fail(answer.refusal);
       this.#reached(socket, answer.rest);
-    };
+    });
     socket.write(connectRequest(proxy, url.host, url.port));
   }
 

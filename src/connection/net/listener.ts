@@ -142,12 +142,13 @@ export class Listener implements PortOwner {
    *  budget is used up, the connection gets its session, its INFO and its TLS in a later turn. */
   #withinBudget(link: Link, socket: Socket<Link>, start: () => void, needsTls: boolean): void {
     const { outputBudget } = this.driver;
-    const { diversion } = link;
     const begin = (): void =>
       this.#guarded(socket, () => {
         if (link.isClosed) return;
-        if (link.diversion !== diversion) socket.resume();
-        link.diversion = diversion;
+        if (link.stage === "Queued") {
+          link.endDiversion();
+          socket.resume();
+        }
         start();
         // Flush inside the job, so that the write is charged to the output budget too.
         link.flush();
@@ -158,11 +159,11 @@ export class Listener implements PortOwner {
     socket.pause();
     // Even a paused socket may deliver input, if its peer has closed the connection. Without TLS, begin the
     // session at once to read that input. With TLS, just close, because the handshake can no longer finish.
-    link.diversion = (chunk) => {
+    link.divert("Queued", (chunk) => {
       if (needsTls) return link.close("Client Closed");
       outputBudget.run(begin, true);
       link.data(chunk);
-    };
+    });
   }
 
   /** Runs `act`. If it throws, only this connection is closed. */

@@ -98,15 +98,15 @@ export class ResumableLinks {
   /** Waits for the dialer's first frame, which identifies the link. */
   #awaitOpening(link: Link, session: Session, request: Accepting): void {
     let first: Uint8Array = new Uint8Array(0);
-    link.diversion = (chunk) => {
+    link.divert("Opening", (chunk) => {
       first = Buffer.concat([first, chunk]);
       if (first[0] === FrameType.Open && first.length < OPEN_BYTES) return;
-      link.diversion = null;
+      link.endDiversion();
       const opening = readOpening(first);
       if (opening === null) return session.transportFault("a link that does not begin with its id");
       this.#opened(link, session, request, opening);
       if (first.length > OPEN_BYTES) link.data(first.subarray(OPEN_BYTES));
-    };
+    });
   }
 
   #opened(link: Link, session: Session, request: Accepting, opening: Opening): void {

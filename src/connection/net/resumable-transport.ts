@@ -317,7 +317,7 @@ export class ResumableTransport implements Transport, CarriedLink {
     if (link === null) return; // A late tick closed the connection. The peer will resend this input.
     // Instead of the first frame, the peer sent a line that says why it refuses the login.
     if (this.#isUnanswered && input[0] === MINUS) {
-      link.diversion = this.events.data;
+      link.divert("Refusal", this.events.data);
       return this.events.data(input);
     }
     this.#isUnanswered = false;

@@ -87,7 +87,7 @@ export function startTls(
   }
   const [raw, secure] = sockets;
   raw.data = new Link(driver.clock, raw);
-  raw.data.diversion = () => handshake.received?.();
+  raw.data.divert("Ciphertext", () => handshake.received?.());
   link.transport = secure;
   return { raw, secure };
 }

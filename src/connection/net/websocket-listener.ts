@@ -93,9 +93,6 @@ function tlsOf({ tls }: WebSocketOptions): ListenerTls {
   return { context: tls, handshakeFirst: true };
 }
 
-/** Ignores all further input. */
-const DROP = (): void => {};
-
 /** Reads the HTTP request first, then frames. */
 class WebSocketLink extends Link {
   #address: Address = { ip: "", port: 0 };
@@ -110,7 +107,6 @@ class WebSocketLink extends Link {
     private readonly options: () => WebSocketOptions,
   ) {
     super(driver.clock, socket, "accepted");
-    this.diversion = (chunk) => this.#read(chunk);
   }
 
   /** Starts waiting for the HTTP request. Call it once the connection is open and any TLS handshake has
@@ -118,6 +114,7 @@ class WebSocketLink extends Link {
   expect(address: Address, transport: SessionTransport): void {
     this.#address = address;
     this.#tls = transport;
+    this.divert("HttpRequest", (chunk) => this.#read(chunk));
     this.#timer = setTimeout(() => this.endOutput(), this.options().handshakeTimeoutMillis);
   }
 
@@ -131,7 +128,6 @@ class WebSocketLink extends Link {
 
   override close(...reason: Parameters<Link["close"]>): void {
     clearTimeout(this.#timer);
-    this.diversion = DROP;
     super.close(...reason);
   }
 
@@ -146,9 +142,9 @@ class WebSocketLink extends Link {
     if (request === null) return this.#refuse({ status: 400, why: "invalid HTTP request" });
     let isEarly = this.#request.length > end + HEAD_END.length;
     this.#request = "";
-    this.diversion = () => {
+    this.divert("Upgrading", () => {
       isEarly = true;
-    };
+    });
     this.driver.outputBudget.run(() => {
       try {
         if (!this.isClosed) this.#check(request, isEarly);
@@ -188,7 +184,7 @@ class WebSocketLink extends Link {
     );
     const framed = new AcceptedWebSocket(this.transport, deflate);
     this.transport = framed;
-    this.diversion = null;
+    this.endDiversion();
     this.#frames = new FrameReader(deflate, {
       data: (part) => session.receive(part, clock.now()),
       ping: (payload) => framed.pong(payload),

@@ -220,7 +220,7 @@ test("a link survives repeated disconnects if it makes progress between them", (
 test("a protocol violation ends the link, and the peer receives the reason", () => {
   const { dialer, first } = connected();
   const said: number[] = [];
-  first.far.diversion = (bytes) => void said.push(...bytes);
+  first.far.divert("Frames", (bytes) => void said.push(...bytes));
   dialer.write(Buffer.from("kept"));
   first.near.data(acknowledgeFrame(99));
   first.move();

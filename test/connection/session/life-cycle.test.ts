@@ -1,11 +1,16 @@
-// Walks the state tables through which a session and its link end.
+// Walks the state tables of a session and its link.
 
 import { expect, test } from "bun:test";
+import { INPUT_STAGES } from "../../../src/connection/link/input-stages.ts";
+import { Link } from "../../../src/connection/link/link.ts";
 import { LINK_STATES } from "../../../src/connection/link/link-input.ts";
 import { STAGES } from "../../../src/connection/session/life-cycle.ts";
 
 /** Returns the states to which any sequence of events leads from `start`, including `start`. */
-function reachable(table: Record<string, Record<string, string>>, start: string): Set<string> {
+function reachable(
+  table: Record<string, Record<string, string> | readonly string[]>,
+  start: string,
+): Set<string> {
   const found = new Set([start]);
   for (const state of found) for (const next of Object.values(table[state]!)) found.add(next);
   return found;
@@ -41,4 +46,22 @@ test("a closed link stays closed, and holds no input once it is drained", () => 
     expect(reachable(LINK_STATES, close)).toEqual(new Set(["Closed", "Discarding"]));
     expect(LINK_STATES[close].drained).toBe("Closed");
   }
+});
+
+test("a new link can reach every input stage, and ciphertext or frames never reach a session", () => {
+  expect(reachable(INPUT_STAGES, "Session").add("Ignored")).toEqual(new Set(Object.keys(INPUT_STAGES)));
+  for (const stage of ["Ciphertext", "Frames", "Probe", "Ignored"])
+    expect(reachable(INPUT_STAGES, stage)).not.toContain("Session");
+});
+
+test("a link refuses an input stage that cannot follow, and stays deaf once it ignores its input", () => {
+  const link = new Link({ now: () => 0 }, { write: () => 0, end() {}, terminate() {} });
+  const received: number[] = [];
+  link.divert("HttpRequest", (chunk) => received.push(...chunk));
+  expect(() => link.endDiversion()).toThrow("the input stage Session cannot follow HttpRequest");
+  link.data(Uint8Array.of(1));
+  link.ignoreInput();
+  link.divert("Upgrading", (chunk) => received.push(...chunk));
+  link.data(Uint8Array.of(2));
+  expect(received).toEqual([1]);
 });
