@@ -115,10 +115,6 @@ export const IMPLICIT_URL_MAX = 2_000;
  *  All of them may be dialed at the same time, which takes as many file descriptors. */
 export const IMPLICIT_ROUTE_MAX = 200;
 
-/** Maximum bytes buffered from a duplicate route, mostly its interest, until one of the two routes is
- *  closed. */
-export const ROUTE_WAITING_BYTES_MAX = 64 * MIB;
-
 /** Maximum number of edge servers that are remembered after they have left, and of hosts whose leaf node
  *  logins fail. Of those hosts, each account has at most REFUSED_HOSTS_MAX, and so do all unknown users. */
 export const ABSENT_EDGES_MAX = 10_000;
@@ -261,9 +257,16 @@ export const S2_STOCK_BYTES = 16 * MIB;
 /** Maximum number of interest entries from one leaf node. Beyond it subscriptions are rejected. */
 export const LEAF_INTEREST_MAX = 8_000_000;
 
-/** Maximum bytes of input buffered from a peer while its login waits for its account to be fetched, or for a
- *  password check. Beyond it the peer is disconnected. */
-export const HELD_BYTES_MAX = 64 * KIB;
+/** Bytes of input that a session holds while its login waits. Beyond it the socket is no longer read. */
+export const HELD_BYTES_MAX = 16 * KIB;
+
+/** Maximum memory in bytes for the input of all connections that have not logged in. One address gets about
+ *  half of it. A connection whose input would exceed that is closed, unless it has only a few lines. */
+export const LOGIN_INPUT_BYTES_MAX = 128 * MIB;
+
+/** How long a client may stay connected while this server checks its password or fetches its account, in
+ *  milliseconds. nats-server has no such limit, but it checks any number of passwords at once. */
+export const LOGIN_WAIT_MILLIS_MAX = 10_000;
 
 /** Maximum number of reply subjects that allow_responses grants to one client at a time. Beyond it the oldest
  *  is removed. */

@@ -335,7 +335,7 @@ export class TunnelConnection {
   passLogin(this: AdmittedConnection, now: Millis): void {
     const { accepted, dialed } = this;
     dialed.logIn(this, now);
-    if (!dialed.isOpen) accepted.waitFor(() => {});
+    if (!dialed.isOpen) accepted.postpone(() => {});
   }
 
   /** Called with the dialer's first INFO, which completes the handshake. */

@@ -225,11 +225,36 @@ export abstract class LinkInput {
     return this.session !== null && this.#budget?.mustWait(this.session) === true;
   }
 
-  /** Whether backpressure keeps the input paused, because there is no room for the session's messages. False
-   *  once the transport has closed: little input is left then, and the session learns of the close only after
-   *  reading that input. */
+  /** Whether the input stays paused, because the session has no room for it. Once the transport has closed,
+   *  only an undecided login keeps it waiting: little input is left then, and the session learns of the close
+   *  only after reading that input. */
   get awaitsRoom(): boolean {
-    return this.session?.awaitsRoom === true && this.canPause && this.#closeReason === null;
+    if (this.#closeReason !== null) return this.#awaitsDecision;
+    return this.session?.awaitsRoom === true && this.canPause;
+  }
+
+  /** Whether messages may wait behind a decision, such as the login. Without any, a connection that has
+   *  closed needs no decision, so that the logins that peers have given up cost no password checks. */
+  get #awaitsDecision(): boolean {
+    const waiting = this.session?.waiting;
+    return waiting?.decide != null && (waiting.mayHaveMessages || this.unreadBytes > 0);
+  }
+
+  /** Treats the input that waits for a decision as deferred, so that a close does not discard it. */
+  protected deferUndecided(): void {
+    if (!this.#awaitsDecision) return;
+    this.pauseInput();
+    this.planDrain();
+  }
+
+  /** Removes and returns the input that `session` has held for a change of transport, followed by the input
+   *  that was deferred meanwhile. The link then reads its transport again. */
+  takeHeldInput(session: Session): Uint8Array {
+    const parts = [this.#plainInput, this.#encodedInput].map((input) => input.take(input.length));
+    const input = Buffer.concat([session.release(), ...parts]);
+    if (this.hasDeferredInput) this.transport.resume?.();
+    this.#clear(false);
+    return input;
   }
 
   /** The memory that deferred input and the transport's own buffers occupy, in bytes. */

@@ -216,7 +216,8 @@ export class Link extends LinkInput implements SessionLink {
     if (this.isLoginQueued && !this.hasDeferredInput && !this.isOutputQueued) this.loginHandled();
     session.flushed(now);
     if (session.closing !== null && (session.abort || egress.pendingBytes === 0)) this.#end();
-    else if (egress.sendableBytes > 0 || this.hasDeferredInput) return;
+    // Input that is deferred behind full held input cannot be read before the transport has changed.
+    else if (egress.sendableBytes > 0 || (this.hasDeferredInput && !session.waiting?.isFull)) return;
     else if (session.successor !== null) this.#host!.handover.handOver(this);
     else if (session.wantsTls) this.#beginTls();
     else if (session.wantsResumable) this.#startResumable();
@@ -257,12 +258,13 @@ export class Link extends LinkInput implements SessionLink {
     this.attempt(() => session.tlsEstablished(certificate, this.clock.now()));
   }
 
-  /** Called when the transport has closed. If input is still deferred, the link usually stays open until
-   *  drain() has processed that input. */
+  /** Called when the transport has closed. If input is still deferred or waits for a login, the link
+   *  usually stays open until drain() has processed that input. */
   close(reason: CloseReason): void {
     if (this.isClosed) return;
     const { session } = this;
     const { isGateClosed } = this;
+    this.deferUndecided();
     if (this.hasDeferredInput && session?.closing === null && (isGateClosed || !session.isLowPriority))
       return this.closeAfterInput(reason);
     if (session !== null && !isGateClosed) this.readLast(session);

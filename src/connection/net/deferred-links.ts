@@ -2,20 +2,15 @@
 // connection/link/input-budget.ts explains turns and their time limit.
 
 import type { Millis } from "../../lib/clock.ts";
-import { HELD_BYTES_MAX } from "../../lib/limits.ts";
 import { TurnQueue } from "../../wan/queueing/turn-queue.ts";
 import { FIRST_CHUNK_BYTES } from "../link/deferred-input.ts";
 import { INPUT_MILLIS } from "../link/input-budget.ts";
 import type { Link } from "../link/link.ts";
 import type { Driver } from "./driver.ts";
+import { LoginInput } from "./login-input.ts";
 
 /** The minimum time that one turn allows for deferred input, for all links together. */
 const READ_MILLIS: Millis = 2;
-
-/** Once this many links have deferred input, a link that has not logged in is closed if it has more than
- *  HELD_BYTES_MAX of unread input. This bounds memory: otherwise each such link could hold a whole socket
- *  read of 512 KiB. */
-const MANY_LINKS = 100;
 
 /** Maximum time for which a sender stays paused after one read, while a receiver's output is compressed or
  *  written; see stall(). Compressing the data of one read with deflate takes half this time. With a longer
@@ -26,20 +21,20 @@ export class DeferredLinks {
   readonly #links = new TurnQueue<Link>();
   /** For each paused sender: the receiver that it waits for, and until when. */
   readonly #stalls = new Map<Link, { readonly receiver: Link; readonly until: Millis }>();
+  readonly #loginInput = new LoginInput();
 
   constructor(private readonly driver: Driver) {}
 
-  /** Whether no link can read now. Links that are paused for backpressure (`awaitsRoom`) do not count, and
-   *  need no polling: backpressure can end only during a turn or a tick, and the driver checks `isIdle` again
-   *  after each. */
+  /** Whether no link can read now. Links that are paused for backpressure or a login (`awaitsRoom`) do not
+   *  count, and need no polling: backpressure can end only during a turn or a tick, after which the driver
+   *  checks `isIdle` again, and the end of a login's wait plans a turn. */
   get isIdle(): boolean {
     for (const link of this.#links) if (!link.awaitsRoom) return false;
     return true;
   }
 
   add(link: Link): void {
-    if (this.#links.size >= MANY_LINKS && link.isUnauthenticated && link.unreadBytes > HELD_BYTES_MAX)
-      link.session!.refuse("Protocol Violation", "too much input before the login");
+    this.#loginInput.update(link);
     this.#enqueue(link);
   }
 
@@ -101,6 +96,7 @@ export class DeferredLinks {
     // later flush would pause the wrong connection.
     driver.flushLarge();
     this.#links.served(link);
+    this.#loginInput.update(link);
     if (link.hasDeferredInput) return this.#enqueue(link);
     this.#stalls.delete(link);
     if (link.isClosed) driver.linkClosed(link, "Client Closed");

@@ -32,8 +32,8 @@ function park(driver: Driver, session: Session): void {
 function handOver(driver: Driver, link: Link, earlier: Link | undefined): void {
   const donor = link.session!;
   const successor = donor.successor!;
-  const input = donor.release();
   if (!successor.takesSocket) return donor.close("Client Closed", null, true);
+  const input = link.takeHeldInput(donor);
   drop(earlier!);
   driver.unbind(donor);
   driver.bind(link, successor);

@@ -78,7 +78,7 @@ export class ResumableLinks {
   begin(link: Link): void {
     const session = link.session!;
     const request = session.resumable!.takeRequest()!;
-    const input = session.release();
+    const input = link.takeHeldInput(session);
     if (request.side === "dialer") this.#dialed(link, session, request);
     else this.#awaitOpening(link, session, request);
     if (input.length > 0) link.data(input);

@@ -188,7 +188,8 @@ class WebSocketLink extends Link {
     this.#frames = new FrameReader(deflate, {
       data: (part) => session.receive(part, clock.now()),
       ping: (payload) => framed.pong(payload),
-      close: () => session.close("Client Closed"),
+      // The messages before the close frame may still wait for the login.
+      close: () => (session.waiting === null ? session : this).close("Client Closed"),
       // Each frame, even an empty one, counts as one line towards the session's limit for this turn.
       mayContinue: () => session.allowance.spend(1),
       messageBytesMax: () => (session.isUnauthenticated ? S2_UNKNOWN_BLOCK_BYTES_MAX : MESSAGE_BYTES_MAX),

@@ -7,7 +7,6 @@ import { Count } from "../../lib/counters.ts";
 import {
   CONTROL_SLACK_BYTES,
   FIRST_PING_MILLIS,
-  HELD_BYTES_MAX,
   SERVER_LINE_BYTES,
   SERVER_PAYLOAD_BYTES,
 } from "../../lib/limits.ts";
@@ -19,8 +18,9 @@ import { OP_VERBS, Op } from "../../protocol/op.ts";
 import { STAGED_BYTES_MAX } from "../../protocol/scanner.ts";
 import type { Verb } from "../../protocol/verbs.ts";
 import type { SessionBase, SessionCore } from "./core.ts";
+import { type Decide, HeldInput } from "./held-input.ts";
 import type { ResumableRequest } from "./resumable-state.ts";
-import { type Connection, HeldInput, type PingOptions, Session } from "./session.ts";
+import { type Connection, type PingOptions, Session } from "./session.ts";
 
 /** The fast path is cheap, so 2^FAST_SHIFT of its messages use up only one line of the allowance. With this
  *  ratio, one socket read of the smallest messages is handled in one turn, while a decompressed block of
@@ -65,7 +65,16 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     // This is not an assertion, because a peer that finds a way here must not end the process.
     if (this.core.gate.isClosed) this.onException(new Error("a read began inside other work"));
     else if (this.held === null) this.#readBehindGate(plain, now);
-    else if (!this.held.add(plain)) this.close("Authentication Failure", "Authorization Violation");
+    else this.#holdMore(this.held, plain);
+  }
+
+  #holdMore(held: HeldInput, plain: Uint8Array): void {
+    if (!held.add(plain)) return this.transportFault("too much input during the handshake");
+    if (!held.isFull) return;
+    // Stop the decoder, which could otherwise expand the rest of its chunk a thousandfold.
+    if (this.allowance.isLimited) this.allowance.stop();
+    // A change of transport has waited for the link's deferred input, which can no longer be read first.
+    this.egress.mark();
   }
 
   #readBehindGate(plain: Uint8Array, now: Millis): void {
@@ -186,16 +195,14 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     return false;
   }
 
-  /** Stops reading until release(), and buffers the unread input and all input that follows. Returns the
-   *  input that is unread so far. Closes the connection if the peer sends more than `bytesMax` meanwhile. */
-  protected hold(bytesMax = HELD_BYTES_MAX): Uint8Array {
-    this.held = new HeldInput(this.reader.take(), bytesMax, null);
-    return this.held.first;
+  /** Stops reading until release(), and holds the unread input and all input that follows. */
+  protected hold(): void {
+    this.held = new HeldInput(this.reader.take(), null);
   }
 
   /** Stops reading until resume(). `decide` is called before the reading continues. */
-  postpone(decide: (now: Millis) => void, bytesMax = HELD_BYTES_MAX): void {
-    this.held = new HeldInput(this.reader.take(), bytesMax, decide);
+  postpone(decide: Decide): void {
+    this.held = new HeldInput(this.reader.take(), decide);
   }
 
   /** Also buffers all further input for the resumable link, until that link begins. */

@@ -15,6 +15,7 @@ import { PendingAge } from "../../wan/queueing/pending-age.ts";
 import { MessageSource } from "../../wan/queueing/source.ts";
 import { BlockedWrite } from "./blocked-write.ts";
 import type { CloseReason } from "./close.ts";
+import type { HeldInput } from "./held-input.ts";
 import { aliveAt, Keepalive } from "./keepalive.ts";
 import { KIND_WORDS, Kind } from "./kind.ts";
 import { type SessionStage, STAGES } from "./life-cycle.ts";
@@ -193,9 +194,16 @@ export abstract class Session {
     return 0;
   }
 
-  /** Whether the caller should pass no more input for now, because there is no room for its messages. */
+  /** Whether the caller should pass no more input for now, because there is no room for its messages, or for
+   *  more held input. */
   get awaitsRoom(): boolean {
-    return this.closing === null && this.source.isPaused;
+    return this.closing === null && (this.source.isPaused || this.held?.isFull === true);
+  }
+
+  /** What the session holds while it waits for a decision or a change of transport; null if it reads its
+   *  input, or is closing. */
+  get waiting(): Pick<HeldInput, "decide" | "isFull" | "mayHaveMessages" | "heldBytes"> | null {
+    return this.closing === null ? this.held : null;
   }
 
   /** Whether the work for the last line did not fit into one turn. The next call of read() continues that
@@ -214,7 +222,7 @@ export abstract class Session {
    *  input. Does nothing if no decision is postponed or the connection is closed. */
   resume(decide = this.held?.decide ?? null): void {
     if (decide === null || this.held === null || this.closing !== null) return;
-    this.held.decide = null;
+    this.held.resumed();
     this.#link.readLater((now) => {
       const input = this.release();
       if (this.closing === null) decide(now);
@@ -224,7 +232,7 @@ export abstract class Session {
 
   /** Ends the wait for a decision, and returns the buffered input. */
   release(): Uint8Array {
-    const held = this.held?.all() ?? NOTHING;
+    const held = this.held?.take() ?? NOTHING;
     this.held = null;
     return held;
   }
@@ -549,41 +557,4 @@ export abstract class Session {
    *  flushed. */
   protected abstract onClosing(reason: CloseReason): void;
   protected abstract onEnd(reason: CloseReason, now: Millis): void;
-}
-
-/** Input that a session does not read yet, because it waits for a decision such as the login. */
-export class HeldInput {
-  /** The input is #buf[0, #bytes). A list of chunks would grow with each chunk, even with an empty one. */
-  #buf: Uint8Array;
-  #bytes: number;
-
-  constructor(
-    /** The input that was unread when the wait began. It is not copied. */
-    readonly first: Uint8Array,
-    private readonly bytesMax: number,
-    /** Makes the decision when the session is resumed. It is null if the session ends the wait itself, or has
-     *  already been resumed. */
-    public decide: ((now: Millis) => void) | null,
-  ) {
-    this.#buf = first;
-    this.#bytes = first.length;
-  }
-
-  /** Keeps a copy of the chunk. Returns false if the peer has sent more than `bytesMax`. */
-  add(chunk: Uint8Array): boolean {
-    const end = this.#bytes + chunk.length;
-    if (end > this.bytesMax) return false;
-    if (end > this.#buf.length) {
-      const larger = new Uint8Array(Math.min(2 * end, this.bytesMax));
-      larger.set(this.#buf);
-      this.#buf = larger;
-    }
-    this.#buf.set(chunk, this.#bytes);
-    this.#bytes = end;
-    return true;
-  }
-
-  all(): Uint8Array {
-    return this.#buf.subarray(0, this.#bytes);
-  }
 }

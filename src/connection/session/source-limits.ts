@@ -55,21 +55,21 @@ export class FairShare {
     this.#free = max;
   }
 
-  /** Takes a slot, which the caller must give back. Returns false if this address already holds at least as
-   *  many slots as are still free. */
-  take(ip: string): boolean {
+  /** Takes `count` slots, which the caller must give back. Returns false if they are not free, or if this
+   *  address already holds at least as many slots as are still free. */
+  take(ip: string, count = 1): boolean {
     const source = networkOf(ip);
     const taken = this.#taken.get(source) ?? 0;
-    if (taken >= this.#free) return false;
-    this.#free--;
-    this.#taken.set(source, taken + 1);
+    if (taken >= this.#free || count > this.#free) return false;
+    this.#free -= count;
+    this.#taken.set(source, taken + count);
     return true;
   }
 
-  giveBack(ip: string): void {
+  giveBack(ip: string, count = 1): void {
     const source = networkOf(ip);
-    const taken = this.#taken.get(source)! - 1;
-    this.#free++;
+    const taken = this.#taken.get(source)! - count;
+    this.#free += count;
     if (taken === 0) this.#taken.delete(source);
     else this.#taken.set(source, taken);
   }

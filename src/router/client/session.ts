@@ -28,7 +28,7 @@ import { textOf } from "../../lib/bytes.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { parseDecimal } from "../../lib/decimal.ts";
-import { PATTERN_BYTES_MAX, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
+import { LOGIN_WAIT_MILLIS_MAX, PATTERN_BYTES_MAX, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { base62 } from "../../lib/random.ts";
 import { type Connect, connect, isSameLogin, NO_CONNECT, readConnect } from "../../protocol/connect.ts";
 import { errorLine, FAULTS } from "../../protocol/fault.ts";
@@ -318,6 +318,8 @@ export class ClientSession extends ProtocolSession {
   #authorize(asked: Connect, now: Millis): void {
     const login = asked.account === "" ? this.host.login(asked, this) : null;
     if (login === "waits") {
+      // This server causes the delay, so it does not count towards the client's login timeout.
+      this.#authDeadline = Math.max(this.#authDeadline, this.startedAt + LOGIN_WAIT_MILLIS_MAX);
       return this.postpone((later) => this.#authorize(asked, later));
     }
     if (login === null) {

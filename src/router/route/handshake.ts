@@ -13,7 +13,6 @@ import {
 import { bytesOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { hash6 } from "../../lib/digest.ts";
-import { ROUTE_WAITING_BYTES_MAX } from "../../lib/limits.ts";
 import { type Connect, connect, readConnect } from "../../protocol/connect.ts";
 import { type GossipMode, type PoolSlot, type RouteInfo, routeInfo } from "../../protocol/route-documents.ts";
 import { routeConnectLine, routeInfoLine } from "../../protocol/route-writer.ts";
@@ -185,7 +184,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     const answer = session.host.routeReady(session, info, now);
     if (answer === "ready") this.on("Registered", now);
     else if (answer === "duplicate") this.closeDuplicate();
-    else session.postpone((later) => this.#register(info, later), ROUTE_WAITING_BYTES_MAX);
+    else session.postpone((later) => this.#register(info, later));
   }
 
   begin(now: Millis): void {

@@ -21,7 +21,7 @@ import { Kind } from "../../connection/session/kind.ts";
 import type { Connection } from "../../connection/session/session.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
-import { HELD_BYTES_MAX, INPUT_BYTES, UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
+import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { connect } from "../../protocol/connect.ts";
 import { type Fields, gatewayInfo } from "../../protocol/documents.ts";
 import { Op } from "../../protocol/op.ts";
@@ -95,19 +95,12 @@ export class AcceptedSession extends TunnelSession {
     else if (now >= this.silentAt) this.close("Stale Connection", "Stale Connection");
   }
 
-  /** Adds three reasons to pause reading: the WAN queue has reached its share of `max_backlog`, a large
-   *  message is waiting for memory, or the login is undecided. A nats-server does not wait for that decision,
-   *  and sends messages right after its INFO. */
+  /** Adds two reasons to pause reading: the WAN queue has reached its share of `max_backlog`, or a large
+   *  message is waiting for memory. */
   override get awaitsRoom(): boolean {
     const isFull = this.opposite?.egress.queue?.isOverBound === true;
-    const isWaiting = this.held?.decide != null || this.arriving?.awaitsRoom === true || isFull;
+    const isWaiting = this.arriving?.awaitsRoom === true || isFull;
     return (this.closing === null && isWaiting) || super.awaitsRoom;
-  }
-
-  /** Like postpone(), and pauses the socket. A read that is already in progress may still deliver input,
-   *  which is buffered. */
-  waitFor(decide: (now: Millis) => void): void {
-    this.postpone(decide, this.opposite === null && this.login === null ? HELD_BYTES_MAX : 2 * INPUT_BYTES);
   }
 
   /** Called when the destination's INFO has been forwarded to the peer. It starts the login timeout. */
@@ -119,7 +112,7 @@ export class AcceptedSession extends TunnelSession {
   /** Stops reading and suspends the login timeout until dialFinished(). */
   awaitDial(): void {
     this.#loginHandshake.deadline = NEVER;
-    this.waitFor(() => {});
+    this.postpone(() => {});
   }
 
   /** Resumes the session. It calls `admit` before it reads the input that has arrived since awaitDial(). */
@@ -220,7 +213,7 @@ class LoginHandshake extends Handshake<AcceptedSession, LoginStep, "Open"> {
     const purpose = session.side === "wan" ? readPurpose(fields) : null;
     const login = { asked: connect(fields, true), certificate: transport.certificate, fields, purpose };
     const refusal = refusalAt(tunnel, connection, login, core.logins.passwords.checkForGateway(session));
-    if (refusal === "waits") return session.waitFor((later) => this.#authorize(fields, later));
+    if (refusal === "waits") return session.postpone((later) => this.#authorize(fields, later));
     if (refusal !== null) return connection.refuse(refusal, login, now);
     const loggedIn = Object.assign(session, { login });
     if (session.closing !== null) return;

@@ -82,8 +82,8 @@ export class DrivenServer {
   }
 
   /** A client that has sent nothing. */
-  unauthenticated(): MemorySocket {
-    return new MemorySocket(this.driver, this.server.core.acceptClient(ADDRESS, this.server.now));
+  unauthenticated(address = ADDRESS): MemorySocket {
+    return new MemorySocket(this.driver, this.server.core.acceptClient(address, this.server.now));
   }
 
   /** A client that has logged in, sent these lines, and read the answers. */

@@ -229,13 +229,6 @@ test("a login that arrived in time does not time out while it waits for its turn
   );
 });
 
-test("at most 100 unauthenticated connections may hold a large amount of deferred input", () => {
-  const hub = new SlowServer();
-  const sockets = Array.from({ length: 103 }, () => hub.unauthenticated());
-  for (const unauthenticated of sockets) unauthenticated.send("PONG\r\n".repeat(20_000));
-  expect(sockets.filter(({ session }) => session.closing === null).length).toBe(100);
-});
-
 test("a resumable link ends if its peer floods it with acknowledgements that make no progress", () => {
   const leaf = new SlowServer().resumable();
   const repeated = (count: number): Buffer => Buffer.alloc(count * 9, acknowledgeFrame(0));

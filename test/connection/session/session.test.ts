@@ -1,7 +1,8 @@
 import { expect, test } from "bun:test";
 import type { CloseReason } from "../../../src/connection/session/close.ts";
+import { HeldInput } from "../../../src/connection/session/held-input.ts";
 import { Kind } from "../../../src/connection/session/kind.ts";
-import { HeldInput, Session } from "../../../src/connection/session/session.ts";
+import { Session } from "../../../src/connection/session/session.ts";
 import { CLEAR } from "../../../src/connection/session/transport.ts";
 import { Arena } from "../../../src/lib/arena.ts";
 import { NEVER } from "../../../src/lib/clock.ts";
@@ -127,11 +128,10 @@ test("the name of a connection contains its remote address and its id", () => {
 });
 
 test("input that waits for a login takes little more memory than its bytes, however it is cut", () => {
-  const held = new HeldInput(Buffer.from("a"), 65_536, null);
+  const held = new HeldInput(Buffer.from("a"), null);
   const grownBytes = retainedBytes(() => {
     for (let i = 0; i < 130_000; i++) held.add(Buffer.alloc(i % 2, "b"));
   });
   expect(grownBytes).toBeLessThan(1_000_000);
-  expect(latin(held.all())).toBe(`a${"b".repeat(65_000)}`);
-  expect(held.add(new Uint8Array(536))).toBe(false);
+  expect(latin(held.take())).toBe(`a${"b".repeat(65_000)}`);
 });

@@ -1,11 +1,12 @@
 // A peer may send input behind its CONNECT, which the server holds until the login is decided. That input
-// must not be read in the middle of another connection's work.
+// must neither be refused nor lost, and must not be read in the middle of another connection's work.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { credsAuthenticator } from "@nats-io/transport-node";
 import { FrameType, openFrame } from "../../../src/wan/frame.ts";
 import { freeze } from "../../lab/faults/faults.ts";
+import { LinkTap } from "../../lab/faults/link-tap.ts";
 import { type AccountKeys, Operator } from "../../lab/operator.ts";
 import { freePorts, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -14,7 +15,7 @@ import { dialLeafPort, leafConnect } from "../../lab/raw/raw-leaf.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach, collect, numbers, publishNumbers, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -106,3 +107,83 @@ test("a large message behind a leaf node's login does not silence another accoun
   await victim.barrier();
   for (const link of [accomplice, victim]) link.close();
 });
+
+/** A check takes about a tenth of a second. nats-server knows only the prefix `$2a$`. */
+const HASH = Bun.password.hashSync("secret", { algorithm: "bcrypt", cost: 11 }).replace("$2b$", "$2a$");
+
+test.each([
+  ["isthmus", 100_000],
+  ["2.15", 10_000],
+] as const)(
+  "with a hashed route password, %s reconnects to a box with %i subscriptions",
+  async (kind, count) => {
+    await using world = new World();
+    const ports = [freePorts(), freePorts()] as const;
+    const tap = new LinkTap(ports[0].route);
+    using _ = { [Symbol.dispose]: () => tap.close() };
+    tap.dialerAt = () => "";
+    const clusterAt = (port: number) => ({
+      name: "C",
+      listen: loopback(port),
+      authorization: { user: "route", password: HASH, timeout: 10 },
+    });
+    const routes = [`nats-route://route:secret@${loopback(tap.port)}`];
+    const box = await world.run("BOX", "isthmus", { cluster: clusterAt(ports[0].route) }, ports[0]);
+    await world.run("DIALER", kind, { cluster: { ...clusterAt(ports[1].route), routes } }, ports[1]);
+    const clients = await world.clients();
+    const subscribers = await Promise.all(ports.map(async ({ client }) => (await connectRaw(client)).link));
+    for (const [side, link] of subscribers.entries()) {
+      link.send(
+        numbers(count)
+          .map((i) => `SUB orders.of.side${side}.number${i} ${i}\r\n`)
+          .join(""),
+      );
+      await link.barrier();
+    }
+    await allReach(...clients);
+
+    const logged = box.logFromNow();
+    tap.cut();
+    await eventually(() => expect(logged()).toMatch(/rid:\d+ - .*closed/i));
+    await allReach(...clients);
+    for (const [side, link] of subscribers.entries()) {
+      await eventually(() => {
+        clients[1 - side]!.publish(`orders.of.side${side}.number${count - 1}`);
+        expect(link.frames.at(-1)?.verb).toBe("MSG");
+      });
+      link.close();
+    }
+    expect(logged()).not.toMatch(/Authentication Failure|Authorization Violation/);
+  },
+);
+
+test.each(["isthmus", "2.15"] as const)(
+  "%s delivers what a script publishes before it closes",
+  async (kind) => {
+    await using world = new World();
+    const websocket = { listen: loopback(), no_tls: true };
+    const users = [{ user: "script", password: HASH }];
+    const { ports } = await world.run("BOX", kind, { authorization: { users }, websocket });
+    const subscriber = await world.client("BOX", { more: { user: "script", pass: "secret" } });
+    const script = (subject: string, count: number): string =>
+      `CONNECT {"user":"script","pass":"secret","verbose":false}\r\n` +
+      numbers(count)
+        .map((text) => `PUB ${subject} ${text.length}\r\n${text}\r\n`)
+        .join("");
+
+    for (const count of [10, 5_000]) {
+      const received = await collect(subscriber, `tcp${count}`);
+      const { link } = await dialRaw(ports.client);
+      link.send(script(`tcp${count}`, count));
+      link.close();
+      await eventually(() => expect(received.texts).toEqual(numbers(count)));
+    }
+
+    const received = await collect(subscriber, "websocket");
+    const socket = new WebSocket(`ws://${websocket.listen}`);
+    await new Promise((gotInfo) => socket.addEventListener("message", gotInfo));
+    socket.send(script("websocket", 10));
+    socket.close();
+    await eventually(() => expect(received.texts).toEqual(numbers(10)));
+  },
+);

@@ -861,24 +861,17 @@ describe("an account that must be fetched", () => {
     },
   );
 
-  test("fails the login after the authentication timeout if there is no answer", async () => {
+  test("fails the login if there is no answer, which may take longer than the authentication timeout", async () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([], { fetchesAccounts: true });
     const peer = comes(server, bob);
-    server.wait(2_100);
-    expect(peer.received()).toEqual(["-ERR 'Authentication Timeout'"]);
-    server.wait(5_000);
+    server.wait(4_000);
+    expect(peer.received()).toEqual([]);
+    server.wait(3_100);
+    expect(peer.received()).toEqual([VIOLATION]);
     server.core.operator!.fetched(publicKey(red.keys), red.jwt, "");
     expect(comes(server, bob).received()).toEqual([]);
     expect(server.fetches).toHaveLength(2);
-  });
-
-  test("closes connections that send too much data before the login is complete", async () => {
-    const [, bob] = await accountAndUser();
-    const server = serverOf([], { fetchesAccounts: true });
-    const peer = comes(server, bob);
-    for (let i = 0; i < 40; i++) peer.sendRaw(new Uint8Array(2_000));
-    expect(peer.received()).toEqual([VIOLATION]);
   });
 
   test("is fetched again after it has expired", async () => {
