@@ -247,6 +247,7 @@ export class ClientSession extends ProtocolSession {
   }
 
   protected onLine(op: Op, now: Millis): void {
+    if (!this.#connected && this.options.authRequired && op !== Op.Connect) return this.#refuseEarly(op);
     switch (op) {
       case Op.Broken:
         return this.closeForFault(this.reader.fault);
@@ -264,6 +265,15 @@ export class ClientSession extends ProtocolSession {
     if (op === Op.Unsubscribe) return unsubscribe(this);
     if (op === Op.Err) return this.close("Client Closed");
     this.closeForFault("verb-unknown");
+  }
+
+  /** Where a login is required, nats-server refuses every line before CONNECT, even a PING. Source:
+   *  nats-server 2.15 server/parser.go, OP_START. */
+  #refuseEarly(op: Op): void {
+    const { fault } = this.reader;
+    const answer = "Authorization Violation";
+    if (op !== Op.Broken) this.refuse("Authentication Failure", "authentication error: no CONNECT", answer);
+    else this.closeForFault(fault, fault === "line-too-long" ? FAULTS[fault].answer : answer);
   }
 
   #ping(): void {

@@ -82,6 +82,8 @@ describeWith("Isthmus and nats-server 2.15, given the same input", ["isthmus", "
     world = await startRegions(
       { name: "ISTHMUS", kind: "isthmus", gateways: [] },
       { name: "REAL", kind: "2.15", gateways: [] },
+      { name: "LOCKED_ISTHMUS", kind: "isthmus", gateways: [], accounts: ["A"] },
+      { name: "LOCKED_REAL", kind: "2.15", gateways: [], accounts: ["A"] },
     );
   });
   afterAll(() => world?.close());
@@ -92,6 +94,18 @@ describeWith("Isthmus and nats-server 2.15, given the same input", ["isthmus", "
     );
     expect(isthmus).toBe(real!);
   });
+
+  test.each(["PING", "PONG", "+OK", "-ERR 'x'", "INFO {}", "HELLO", "UNSUB 1"])(
+    "%s before a required login",
+    async (line) => {
+      const [isthmus, real] = await Promise.all(
+        ["LOCKED_ISTHMUS", "LOCKED_REAL"].map((name) =>
+          answerOf(world.member(name).ports.client, null, `${line}\r\n`),
+        ),
+      );
+      expect(isthmus).toBe(real!);
+    },
+  );
 });
 
 /** Everything sent in response to the script after INFO, and whether the connection was closed. */

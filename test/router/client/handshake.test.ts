@@ -171,6 +171,7 @@ const REFUSALS: [string, TestServerOptions, string, string | null, string][] = [
     "Authorization Violation",
     "Authentication Failure",
   ],
+  ["PING before CONNECT", LOCKED, "PING", "Authorization Violation", "Authentication Failure"],
   ["SUB before CONNECT", LOCKED, "SUB foo 1", "Authorization Violation", "Authentication Failure"],
   ["PUB before CONNECT", LOCKED, "PUB foo 1\r\nx", "Authorization Violation", "Authentication Failure"],
   ["a protocol of 2", OPEN, 'CONNECT {"protocol":2}', "invalid client protocol", "Protocol Violation"],
@@ -230,16 +231,6 @@ describe("timeouts", () => {
     expect(client.ended).toBeNull();
     server.wait(1);
     expect(client.received()).toEqual(["-ERR 'Authentication Timeout'"]);
-    expect(client.ended).toBe("Authentication Timeout");
-  });
-
-  test("PING does not extend the auth timeout", () => {
-    const server = new TestServer(LOCKED);
-    const client = server.rawClient();
-    for (let i = 0; i < 5; i++) {
-      client.send("PING");
-      server.wait(500);
-    }
     expect(client.ended).toBe("Authentication Timeout");
   });
 
