@@ -257,6 +257,11 @@ export const S2_STOCK_BYTES = 16 * MIB;
 /** Maximum number of interest entries from one leaf node. Beyond it subscriptions are rejected. */
 export const LEAF_INTEREST_MAX = 8_000_000;
 
+/** Maximum bytes that a peer may send in a TLS handshake. A chain of five certificates with RSA keys of 4,096
+ *  bits needs about 10 KiB. A server gets more, because it also lists the authorities that it trusts. */
+export const TLS_CLIENT_BYTES_MAX = 16 * KIB;
+export const TLS_SERVER_BYTES_MAX = 64 * KIB;
+
 /** Bytes of input that a session holds while its login waits. Beyond it the socket is no longer read. */
 export const HELD_BYTES_MAX = 16 * KIB;
 

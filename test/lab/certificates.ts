@@ -2,7 +2,7 @@
 // expired certificate is left in the repository.
 
 import { X509Certificate } from "node:crypto";
-import { appendFileSync, copyFileSync, readFileSync } from "node:fs";
+import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { JsonObject } from "./member.ts";
 import { whyNo } from "./skip.ts";
@@ -102,6 +102,31 @@ export class Authority {
     const [caFile, own] = [block["ca_file"] as string, readFileSync(this.certificate, "utf8")];
     if (!readFileSync(caFile, "utf8").includes(own)) appendFileSync(caFile, own);
   }
+}
+
+/** Makes a chain of `count` certificates, each signed by the next. They share one new key of this type, as in
+ *  `openssl req -newkey`. Returns a tls block for each length: the chain ends after that many certificates,
+ *  and `ca_file` has the last of all. With P-521, a certificate is small but takes long to verify. */
+export function makeChain(dir: string, count: number, type: "P-521" | "rsa:4096") {
+  const file = (suffix: string): string => join(dir, `chain-${type.replace(":", "")}-${suffix}`);
+  const key = file("key");
+  const algorithm = type === "P-521" ? ["ec", "-pkeyopt", "ec_paramgen_curve:P-521"] : [type];
+  const bare = ["basicConstraints=CA:TRUE", "subjectKeyIdentifier=none", "authorityKeyIdentifier=none"];
+  for (let i = count - 1; i >= 0; i--) {
+    const isLast = i === count - 1;
+    const signer = ["-key", key, "-CA", file(`${i + 1}.pem`), "-CAkey", key];
+    const extensions = i === 0 ? [`subjectAltName=${HERE}`] : bare;
+    openssl([
+      ...["req", "-x509", "-config", "/dev/null", "-subj", `/CN=${i}`, "-out", file(`${i}.pem`)],
+      ...(isLast ? ["-newkey", ...algorithm, "-nodes", "-keyout", key] : signer),
+      ...extensions.flatMap((extension) => ["-addext", extension]),
+    ]);
+  }
+  return (length: number): JsonObject => {
+    const certificates = Array.from({ length }, (_, i) => readFileSync(file(`${i}.pem`)));
+    writeFileSync(file(`first-${length}.pem`), Buffer.concat(certificates));
+    return { cert_file: file(`first-${length}.pem`), key_file: key, ca_file: file(`${count - 1}.pem`) };
+  };
 }
 
 /** Returns a certificate in PEM with the type of its ECDSA key changed to one that does not exist. */

@@ -5,6 +5,7 @@
 //   Session         is the NATS protocol, and goes to the link's session.
 //   Queued          is not expected yet, because the accepted connection waits for its turn to begin.
 //   FirstByte       shows whether the peer begins a TLS handshake.
+//   Securing        is not trusted yet, because a TLS handshake is running or has failed.
 //   Ciphertext      belongs to the outer socket of a TLS connection, and never reaches a session.
 //   ProxyResponse   is an HTTP proxy's response to our CONNECT request.
 //   HttpRequest     is the request that opens a WebSocket.
@@ -19,6 +20,7 @@
 export type Diversion =
   | "Queued"
   | "FirstByte"
+  | "Securing"
   | "Ciphertext"
   | "ProxyResponse"
   | "HttpRequest"
@@ -35,6 +37,7 @@ export const INPUT_STAGES: Readonly<Record<InputStage, readonly InputStage[]>> =
   Session: [
     "Queued",
     "FirstByte",
+    "Securing",
     "Ciphertext",
     "ProxyResponse",
     "HttpRequest",
@@ -44,6 +47,7 @@ export const INPUT_STAGES: Readonly<Record<InputStage, readonly InputStage[]>> =
   ],
   Queued: ["Session"],
   FirstByte: ["Session"],
+  Securing: ["Session"],
   Ciphertext: [],
   ProxyResponse: ["Session"],
   HttpRequest: ["Upgrading"],

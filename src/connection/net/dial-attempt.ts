@@ -12,6 +12,7 @@ import type { CloseReason, DialFailure, DownReason } from "../session/close.ts";
 import { CLOSED_IN_HANDSHAKE, type ServerNames, type TlsContext } from "../tls/context.ts";
 import type { Driver } from "./driver.ts";
 import { socketHandlers } from "./socket-handlers.ts";
+import { startTls } from "./start-tls.ts";
 
 /** The settings for a connection that uses TLS from its first byte. */
 export interface DialTls {
@@ -76,6 +77,13 @@ export class DialAttempt {
     };
     const closed = (reason: CloseReason, why = CLOSED_IN_HANDSHAKE): void =>
       this.fail(why, "other", reason === "TLS Handshake Failure" ? reason : "Dial Failed");
+    const secure = (socket: Socket<Link>, { context, names }: DialTls): void => {
+      const millis = timeoutMillis + context.timeoutMillis;
+      // This timer starts first, so a handshake without an answer is reported as an unreachable host.
+      this.expireAfter(millis, this.onUnreachableAt(endpoint));
+      const failed = (why: string): void => this.failHandshake(why);
+      startTls(this.driver, socket, { context, names, timeoutMillis: millis, done: ready, failed, closed });
+    };
     this.tryAddresses(endpoint, timeoutMillis, (hostname, onUnreachable) => {
       // If there is no route to the host, Bun calls connectError before connect() returns. Our caller cannot
       // handle a failure that early, so that call is ignored, and the rejected promise reports the failure.
@@ -83,22 +91,16 @@ export class DialAttempt {
       const connecting = this.driver.sockets.connect({
         hostname,
         port: endpoint.port,
-        ...(tls === null ? {} : { tls: tls.context.client(tls.names) }),
         socket: {
           ...socketHandlers(this.driver, closed),
           open: (socket) => {
-            this.socket = socket;
-            socket.data = new Link(this.driver.clock, socket);
+            const link = new Link(this.driver.clock, socket);
+            socket.data = link;
+            this.socket = { terminate: () => link.transport.terminate() };
             // Bun.connect cannot be aborted: this is the first moment at which a late socket can be closed.
             if (this.#isOver) socket.terminate();
             else if (tls === null) ready(socket);
-            else this.expireAfter(timeoutMillis + tls.context.timeoutMillis, this.onUnreachableAt(endpoint));
-          },
-          handshake: (socket, success, error) => {
-            if (tls === null) return;
-            const refusal = tls.context.refusalOfServer(socket, success, error, tls.names);
-            if (refusal === null) ready(socket);
-            else this.failHandshake(refusal);
+            else secure(socket, tls);
           },
           connectError: (_socket, error) => {
             if (hasReturned) onUnreachable(error);

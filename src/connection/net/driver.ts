@@ -22,6 +22,7 @@ import { Descriptors } from "./descriptors.ts";
 import { DueSessions } from "./due-sessions.ts";
 import { dialGateway } from "./gateway-dialer.ts";
 import { handoverOf } from "./handover.ts";
+import { HandshakeBudget } from "./handshake-budget.ts";
 import { LeafDialer } from "./leaf-dialer.ts";
 import { ListenerSet } from "./listener-set.ts";
 import { ConnectionRates } from "./rate-limit.ts";
@@ -33,9 +34,9 @@ import { Ticker, type TickerHost } from "./ticker.ts";
 import { TunnelPorts } from "./tunnel-ports.ts";
 import { dialWebSocket } from "./websocket-dialer.ts";
 
-/** Maximum number of dials to hubs that begin in one turn. Each TLS handshake takes milliseconds, and Bun
- *  runs it outside our input and output budgets. Limiting how many dials begin in a turn also limits how many
- *  handshakes run in one, so that they do not delay heartbeats. */
+/** Maximum number of dials to hubs that begin in one turn. A sidecar may have to dial a thousand at
+ *  once, which must not delay its heartbeats. This also limits the TLS handshakes of WebSockets, which Bun
+ *  runs outside the handshake budget. */
 const LEAF_DIALS_MAX = 2;
 
 export class Driver implements TickerHost {
@@ -48,6 +49,7 @@ export class Driver implements TickerHost {
   readonly #leafDials: LeafDialTarget[] = [];
   readonly inputBudget: InputBudget;
   readonly outputBudget: OutputBudget;
+  readonly handshakeBudget: HandshakeBudget;
   /** Limits on connections per second, by listener. */
   readonly connectionRates = new ConnectionRates();
   readonly resumableLinks: ResumableLinks;
@@ -71,6 +73,7 @@ export class Driver implements TickerHost {
     this.listeners = new ListenerSet(this, tls);
     this.inputBudget = new InputBudget(clock);
     this.outputBudget = new OutputBudget(clock);
+    this.handshakeBudget = new HandshakeBudget(clock);
     this.resumableLinks = new ResumableLinks(this);
     this.#serverLinks = new ServerLinks(sockets, clock);
     this.ticker = new Ticker(clock, this);
@@ -309,10 +312,12 @@ export class Driver implements TickerHost {
 
   readonly #plannedTurn = (): void => {
     this.#turnPlanned = false;
+    this.handshakeBudget.endStep();
     this.wake();
     for (const request of this.#leafDials.splice(0, LEAF_DIALS_MAX)) this.#dialLeaf(request);
-    if (this.#leafDials.length > 0) this.planTurn();
     this.turn();
+    this.handshakeBudget.renew();
+    if (this.#leafDials.length > 0 || !this.handshakeBudget.isIdle) this.planTurn();
     this.ticker.endTurn();
   };
 

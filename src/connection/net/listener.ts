@@ -39,9 +39,13 @@ const PROBES: readonly string[] = [NOT_TLS, "i/o timeout"];
 
 export class Listener implements PortOwner {
   readonly port: number;
-  #socket: TCPSocketListener<Link>;
+  /** It is null while the port is closed. */
+  #socket: TCPSocketListener<Link> | null;
   readonly #handshakes = new RateLimit();
   #isStopped = false;
+  /** The open connections that do not use TLS, or have not finished their handshake. */
+  readonly #unsecured = new Set<Link>();
+  #hasDataHandler = true;
 
   /** Opens the listener. Throws an Error with the address, the cause and the system's code. */
   constructor(
@@ -57,7 +61,8 @@ export class Listener implements PortOwner {
   }
 
   stop(): void {
-    if (!this.#isStopped) this.#socket.stop();
+    this.#socket?.stop();
+    this.#socket = null;
     this.#isStopped = true;
   }
 
@@ -73,8 +78,6 @@ export class Listener implements PortOwner {
 
   /** Applies to connections that are accepted from now on. */
   set tls(tls: ListenerTls) {
-    if (isCiphertextOnly(this.settings) && !isCiphertextOnly(tls) && !this.#isStopped)
-      this.#socket.reload({ socket: this.#handlers(tls) });
     this.#handshakes.max = tls.handshakesPerSecondMax ?? null;
     this.settings = tls;
   }
@@ -99,24 +102,44 @@ export class Listener implements PortOwner {
   #open(port: number): TCPSocketListener<Link> {
     const { hostname } = this;
     try {
-      return this.driver.sockets.listen({ hostname, port, socket: this.#handlers(this.settings) });
+      return this.driver.sockets.listen({ hostname, port, socket: this.#handlers() });
     } catch (error) {
       throw listenError(authority(hostname, port), error);
     }
   }
 
-  #handlers(tls: ListenerTls) {
+  #handlers() {
     const { data, ...handlers } = socketHandlers(this.driver);
     return {
       ...handlers,
-      ...(isCiphertextOnly(tls) ? {} : { data }),
+      ...(this.#hasDataHandler && { data }),
       open: (socket: Socket<Link>) => this.#guarded(socket, () => this.#accept(socket)),
+      close: (socket: Socket<Link>, error?: Error) => {
+        this.#unsecured.delete(socket.data);
+        handlers.close(socket, error);
+      },
     };
+  }
+
+  /** All accepted sockets share the listener's handlers. While there is a `data` handler, Bun copies the
+   *  ciphertext of every TLS connection for it, so the handler is there only while a connection needs it. */
+  #updateDataHandler(): void {
+    const isNeeded = this.#unsecured.size > 0;
+    if (isNeeded === this.#hasDataHandler || this.#socket === null) return;
+    this.#hasDataHandler = isNeeded;
+    this.#socket.reload({ socket: this.#handlers() });
+  }
+
+  #handshakeEnded(link: Link): void {
+    this.#unsecured.delete(link);
+    this.#updateDataHandler();
   }
 
   #accept(socket: Socket<Link>): void {
     const link = this.linkOf(socket);
     socket.data = link;
+    this.#unsecured.add(link);
+    this.#updateDataHandler();
     if (!this.#mayConnect(link, socket)) return;
     const address = addressOf(socket);
     socket.setNoDelay(true);
@@ -130,7 +153,11 @@ export class Listener implements PortOwner {
     const acceptor = new TlsAcceptor(this.driver, socket, context, {
       begin: (transport) => this.begin(link, address, transport),
       explainsRefusal: this.#isForServers,
-      failed: (why, isEncrypted = false) => this.#handshakeFailed(link, address, why, isEncrypted),
+      secured: () => this.#handshakeEnded(link),
+      failed: (why, isEncrypted = false) => {
+        this.#handshakeFailed(link, address, why, isEncrypted);
+        this.#handshakeEnded(link);
+      },
       mayHandshake: () => this.#mayHandshake(link, socket),
     });
     const { settings } = this;
@@ -260,10 +287,4 @@ export class Listener implements PortOwner {
   get #isForServers(): boolean {
     return this.kind !== "client" && this.kind !== "websocket";
   }
-}
-
-/** Whether TLS begins with the first byte, so that the outer socket only ever receives ciphertext. That
- *  socket then gets no `data` handler, which saves Bun from copying the ciphertext. */
-function isCiphertextOnly({ context, handshakeFirst }: ListenerTls): boolean {
-  return context !== null && handshakeFirst === true;
 }

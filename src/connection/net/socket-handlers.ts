@@ -31,6 +31,7 @@ export function socketHandlers(
     binaryType: "uint8array" as const,
     data: (socket: Socket<Link>, chunk: Uint8Array) => {
       const link = socket.data;
+      if (link.stage !== "Ciphertext") driver.handshakeBudget.endStep();
       driver.wake();
       link.data(chunk);
       driver.flushLarge();

@@ -38,7 +38,7 @@ export class FairQueue<T> {
 
 /** Returns an IPv4 address unchanged, and the /64 network of an IPv6 address, because one host usually has a
  *  whole /64. */
-function networkOf(ip: string): string {
+export function networkOf(ip: string): string {
   if (!ip.includes(":")) return ip;
   const [head = "", tail] = ip.split("::");
   const groups = head === "" ? [] : head.split(":");

@@ -3,7 +3,6 @@
 
 import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
-import type { TLSSocketOptions } from "node:tls";
 import { isDeepStrictEqual } from "node:util";
 import type { TLSOptions } from "bun";
 import type { Millis } from "../../lib/clock.ts";
@@ -16,7 +15,7 @@ import {
   type TlsFiles,
   validityOf,
 } from "./certificate.ts";
-import { bunOptions, checkOptions, nodeOptions, type TlsOptions } from "./options.ts";
+import { bunOptions, checkOptions, type TlsOptions } from "./options.ts";
 
 /** TLS details of a connection, as monitoring shows them: "1.3", "TLS_AES_128_GCM_SHA256". */
 export interface TlsDetails {
@@ -39,7 +38,7 @@ export type ServerNames = readonly [name: string] | readonly [name: string, host
 export interface SecureSocket {
   readonly authorized: boolean;
   getPeerX509Certificate?(): X509Certificate | undefined;
-  /** With the argument false, Bun's sockets return the whole chain. In node:tls, that takes true. */
+  /** With the argument false, Bun's sockets return the whole chain. */
   getPeerCertificate?(isAbbreviated: false): ChainLink | null | undefined;
   getCipher(): { readonly name?: string | null; readonly standardName?: string | null } | undefined;
   getTLSVersion(): string | null;
@@ -95,17 +94,6 @@ export class TlsContext {
     return this.#server;
   }
 
-  /** Server options for node:tls, which leaves it to us to refuse peers that do not verify. */
-  get nodeServer(): TLSSocketOptions {
-    const { verify } = this.#options;
-    return {
-      ...nodeOptions(this.#options),
-      isServer: true,
-      requestCert: verify,
-      rejectUnauthorized: false,
-    };
-  }
-
   get timeoutMillis(): Millis {
     return this.#options.timeoutMillis;
   }
@@ -115,9 +103,9 @@ export class TlsContext {
     return this.#notAfter;
   }
 
-  /** Options for Bun.connect, with the same certificate as `server`. Bun's check of the server's name fails
-   *  us in two cases: it takes only one name, and it accepts no wildcard for a name of two labels, such as
-   *  `a.b`. In those cases Bun is told to leave the connection open, and refusalOfServer() decides. */
+  /** Options for a dialed socket, with the same certificate as `server`. Bun's check of the server's name
+   *  fails us in two cases: it takes only one name, and it accepts no wildcard for a name of two labels, such
+   *  as `a.b`. In those cases Bun is told to leave the connection open, and refusalOfServer() decides. */
   client([serverName, other = serverName]: ServerNames): TLSOptions {
     const options = this.verifiedClient(serverName);
     const canBunDecide = other === serverName && !TWO_LABELS.test(serverName);
@@ -294,7 +282,7 @@ function expiryOrNull(pem: string): Millis | null {
 }
 
 /** Returns the text for a handshake error. BoringSSL's codes for unencrypted requests become NOT_TLS. */
-export function reasonOf(error: Error | null | undefined): string {
+function reasonOf(error: Error | null | undefined): string {
   const message = error?.message ?? "handshake failed";
   if ((error as { code?: string } | null | undefined)?.code === "ECONNRESET") return CLOSED_IN_HANDSHAKE;
   return /:(HTTP_REQUEST|HTTPS_PROXY_REQUEST|WRONG_VERSION_NUMBER)\b/.test(message) ? NOT_TLS : message;

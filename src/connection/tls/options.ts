@@ -70,7 +70,7 @@ export function bunOptions(options: TlsOptions): TLSOptions {
 }
 
 /** Like bunOptions(), in the format of node:tls. */
-export function nodeOptions(options: TlsOptions): SecureContextOptions {
+function nodeOptions(options: TlsOptions): SecureContextOptions {
   const { minVersion = "1.2" } = options;
   return { ...(bunOptions(options) as SecureContextOptions), minVersion: `TLSv${minVersion}` };
 }

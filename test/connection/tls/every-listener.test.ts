@@ -3,7 +3,7 @@
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
-import { mkdtempSync, rmSync } from "node:fs";
+import { appendFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { keyDigestOf } from "../../../src/connection/tls/certificate.ts";
@@ -12,11 +12,13 @@ import type { TlsOptions } from "../../../src/connection/tls/options.ts";
 import type { ListenerKind, ListenerTls } from "../../../src/connection/tls/settings.ts";
 import { HttpListener } from "../../../src/monitoring/http-listener.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
+import { LinkTap } from "../../lab/faults/link-tap.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { acceptsPlainText, acceptsTls, type Call } from "../../lab/raw/tls-caller.ts";
 import { describeUnless } from "../../lab/skip.ts";
+import { eventually } from "../../lab/wait.ts";
 import { type FakeSession, Rig } from "../net/fake-core.ts";
-import { tlsOf } from "../net/scripts.ts";
+import { dialOf, tlsOf } from "../net/scripts.ts";
 
 setDefaultTimeout(60_000);
 
@@ -75,6 +77,8 @@ describeUnless(why, "TLS of every listener", () => {
   let own: TlsOptions;
   let ours: JsonObject;
   let theirs: JsonObject;
+  /** It is valid, but is followed by 20 kB of other certificates. */
+  let padded: JsonObject;
   let sha1: JsonObject;
   let sha1Issuer: JsonObject;
   let misordered: JsonObject;
@@ -86,6 +90,8 @@ describeUnless(why, "TLS of every listener", () => {
     const authority = new Authority(dir, "ours");
     own = await tlsOf(authority.tls("own"));
     ours = authority.tls("peer");
+    padded = authority.tls("padded");
+    appendFileSync(String(padded["cert_file"]), own.ca!.repeat(55));
     sha1 = authority.tls("old", { digest: "sha1" });
     sha1Issuer = authority.chained("chained", "sha1");
     misordered = authority.chained("misordered", "sha1", [authority.certificate]);
@@ -131,6 +137,46 @@ describeUnless(why, "TLS of every listener", () => {
     staged.use();
     return staged.port;
   }
+
+  const ASKING = Object.keys(WAYS).filter((name) => name !== "monitoring");
+
+  test.each(ASKING)("%s may send much behind its handshake, but not in it", async (name) => {
+    const way = WAYS[name]!;
+    const port = open(way, new TlsContext({ ...own, verify: true }));
+    const { request, response } = EXCHANGES[way.kind];
+    const call = { port, afterInfo: way.afterInfo, request, response };
+    const eager = way.kind === "websocket" ? request : `${"+OK\r\n".repeat(20_000)}${request}`;
+    expect(await acceptsTls({ ...call, certificate: ours, request: eager })).toBe(true);
+    // From now on, this address gets no benefit of the doubt.
+    expect(await acceptsTls({ ...call, certificate: theirs })).toBe(false);
+    expect(await acceptsTls({ ...call, certificate: padded })).toBe(false);
+    expect(await acceptsTls({ ...call, certificate: ours })).toBe(true);
+  });
+
+  test.each([false, true])(
+    "a dialer limits a server's handshake too; TLS first: %p",
+    async (handshakeFirst) => {
+      const tls = { ...own, cert: own.cert + own.ca!.repeat(200) };
+      const hub = new Rig({ context: new TlsContext(tls), handshakeFirst });
+      const spoke = new Rig({ remotes: new Map([[0, new TlsContext(own)]]) });
+      ends.push(() => Promise.all([hub.stop(), spoke.stop()]));
+      hub.core.onAccept = (session) => script(session, false);
+      spoke.core.onDialed = (session) => {
+        session.onLine = () => session.requestTls();
+      };
+      // On a real network, a large handshake arrives in many reads.
+      const tap = new LinkTap(hub.driver.listeners.listen("leaf", "127.0.0.1", 0));
+      ends.push(() => tap.close());
+      tap.dialerAt = () => "";
+      tap.throttle("back", 500_000);
+      spoke.driver.dialLeaf(dialOf("nats", tap.port, { index: 0, handshakeFirst }));
+      await eventually(() =>
+        expect([...spoke.core.failures, ...spoke.core.lines].join()).toContain(
+          "handshake exceeds 65536 bytes",
+        ),
+      );
+    },
+  );
 
   test.each(Object.keys(WAYS))("%s", async (name) => {
     const way = WAYS[name]!;

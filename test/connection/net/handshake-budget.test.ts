@@ -1,0 +1,125 @@
+// TLS handshakes share a part of each turn, in virtual time.
+
+import { expect, test } from "bun:test";
+import { HandshakeBudget, type PausableHandshake } from "../../../src/connection/net/handshake-budget.ts";
+
+interface Handshake extends PausableHandshake {
+  isUnderWay: boolean;
+  isPaused: boolean;
+  readonly name: string;
+  /** The durations of its remaining steps. Its peer answers each step at once. */
+  readonly steps: number[];
+}
+
+/** Plays Bun's part: in each turn, it runs a step of every handshake that is not paused. */
+class Loop {
+  now = 0;
+  readonly budget = new HandshakeBudget({ now: () => this.now });
+  readonly ended: string[] = [];
+  /** In the order in which they were resumed, as the kernel reports them. */
+  readonly #readable = new Set<Handshake>();
+
+  /** A handshake fails if its name begins with "stranger". */
+  add(name: string, ip: string, ...steps: number[]): Handshake {
+    const handshake: Handshake = {
+      name,
+      ip,
+      steps,
+      isUnderWay: false,
+      isPaused: true,
+      pause: () => void this.#readable.delete(Object.assign(handshake, { isPaused: true })),
+      resume: () => void this.#readable.add(Object.assign(handshake, { isPaused: false })),
+    };
+    this.budget.add(handshake);
+    return handshake;
+  }
+
+  /** Returns the time that the turn has spent on handshakes. */
+  turn(): number {
+    const from = this.now;
+    for (const handshake of [...this.#readable]) if (!handshake.isPaused) this.#step(handshake);
+    this.budget.renew();
+    return this.now - from;
+  }
+
+  #step(handshake: Handshake): void {
+    expect(this.budget.beginStep(handshake)).toBe(true);
+    handshake.isUnderWay = true;
+    this.now += handshake.steps.shift()!;
+    if (handshake.steps.length > 0) return;
+    this.#readable.delete(handshake);
+    this.budget.remove(handshake, handshake.name.startsWith("stranger"));
+    this.ended.push(handshake.name);
+  }
+
+  turnsUntil(count: number): number[] {
+    const millis: number[] = [];
+    while (this.ended.length < count && millis.length < 10_000) millis.push(this.turn());
+    return millis;
+  }
+}
+
+test("cheap handshakes are never paused", () => {
+  const loop = new Loop();
+  for (let i = 0; i < 5; i++) loop.add(`edge${i}`, "10.0.0.1", 0.5, 0.25);
+  expect(loop.turnsUntil(5)).toEqual([2.5, 1.25]);
+});
+
+test("a turn runs one slow step, and later turns make up for it", () => {
+  const loop = new Loop();
+  for (let i = 0; i < 20; i++) loop.add(`stranger${i}`, `10.0.1.${i}`, 40);
+  const millis = loop.turnsUntil(20);
+  expect(loop.ended).toHaveLength(20);
+  expect(Math.max(...millis)).toBe(40);
+  expect(loop.now / millis.length).toBeWithin(4, 6);
+});
+
+test("an address whose handshakes fail waits for all others, however many it has begun", () => {
+  const loop = new Loop();
+  loop.add("edge before", "10.0.0.1", 1, 1, 1, 1);
+  for (let i = 0; i < 200; i++) loop.add(`stranger${i}`, `2001:db8::${i + 1}`, 0, 40);
+  loop.turnsUntil(3);
+  loop.add("edge after", "10.0.0.2", 1, 1);
+  for (let i = 200; i < 400; i++) loop.add(`stranger${i}`, `2001:db8::${i + 1}`, 0, 40);
+  loop.turnsUntil(10);
+  expect(loop.ended).toContainValues(["edge before", "edge after"]);
+});
+
+test("under overload, the newest handshake begins first, and a begun one is finished before the next", () => {
+  const loop = new Loop();
+  loop.add("first", "10.0.0.1", 20, 1);
+  loop.turn();
+  loop.add("older", "10.0.0.2", 20, 1);
+  loop.add("newer", "10.0.0.3", 20, 1);
+  loop.turnsUntil(3);
+  expect(loop.ended).toEqual(["first", "newer", "older"]);
+});
+
+test("a paused handshake gets no step, even if Bun reads its socket after a reset", () => {
+  const loop = new Loop();
+  loop.add("stranger", "10.0.0.1", 40);
+  const paused = loop.add("stranger too", "10.0.0.2", 40);
+  loop.turn();
+  expect(loop.budget.beginStep(paused)).toBe(false);
+  loop.budget.remove(paused, true);
+  expect(loop.budget.isIdle).toBe(true);
+});
+
+test("a process that was stopped during a step does not hold up later handshakes", () => {
+  const loop = new Loop();
+  loop.add("stopped", "10.0.0.1", 60_000);
+  loop.turn();
+  loop.add("later", "10.0.0.2", 1);
+  expect(loop.turnsUntil(2).length).toBeLessThan(25);
+});
+
+test("an address is suspect for 10 s after a failed handshake, but not after a health check's probe", () => {
+  const loop = new Loop();
+  loop.add("stranger", "10.0.0.2", 1);
+  loop.turn();
+  loop.budget.remove(loop.add("probe", "10.0.0.1", 1), true);
+  const suspects = (): boolean[] => ["10.0.0.1", "10.0.0.2"].map((ip) => loop.budget.isSuspect(ip));
+  expect(suspects()).toEqual([false, true]);
+  loop.now += 10_000;
+  expect(suspects()).toEqual([false, false]);
+});
