@@ -7,6 +7,7 @@ import { ifInterrupted, reportSoFar } from "./lib/interruption.ts";
 import { busyCores, machineNotes } from "./lib/machine.ts";
 import { endedBy, leaveOutIf, type Report, type SuiteOptions, type WholeReport } from "./lib/report.ts";
 import { isthmus, natsServer, whyNoNats } from "./lib/systems.ts";
+import { run as logins } from "./logins/logins.ts";
 import { run as network } from "./network/network.ts";
 import { run as scale } from "./scale/scale.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
@@ -23,6 +24,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   tunnel: [tunnel, "a super-cluster with and without tunnels: congested link, outages, cost; needs root"],
   throughput: [throughput, "tunnels on a fast link, beside gateways, leaf nodes and a relay; needs root"],
   forward: [forward, "one hop between a gateway and clients or leaf nodes"],
+  logins: [logins, "a stranger's TLS handshakes, a storm of edge servers, and a route that reconnects"],
   network: [network, "loss, a large buffer and outages of a packet network; needs root"],
   capacity: [capacity, "a million subscriptions, 10,000 leaf nodes, 1,000 accounts, 50 regions"],
   scale: [scale, "each process's share of the work with 1, 2 and 4 pairs of sidecars"],
