@@ -1,7 +1,7 @@
 // Limits the log lines of refused peers. Such a peer retries, often for hours, and each attempt logs the same
 // lines with a different port and id. The first line is written; after that, one is written at growing
 // intervals with the number of repeats. An attacker can also vary the address and the error, so there is
-// a limit on all errors about gateway sockets together.
+// a limit on all errors about the sockets of each kind together.
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Level, LogFields, LogSink } from "../../lib/log.ts";
@@ -23,7 +23,7 @@ const LINES_MAX = 256;
 /** The prefix of a line about a connection: its address, port and id. */
 const CONNECTION = /^(\S+):\d+ - [a-z]id:\d+ - /;
 
-/** Maximum number of errors about gateway sockets that are written in a window. */
+/** Maximum number of errors about the sockets of one kind that are written in a window. */
 const ERRORS_MAX = 100;
 const ERRORS_WINDOW_MILLIS = 10_000;
 
@@ -40,9 +40,9 @@ interface Line {
 
 export class RepeatedRefusalsSink implements LogSink {
   readonly #lines = new Map<string, Line>();
-  /** When the current window started, and the number of errors about gateway sockets since then. */
+  /** When the current window started, and the number of errors about each kind of socket since then. */
   #windowAt: Millis = Number.NEGATIVE_INFINITY;
-  #errors = 0;
+  readonly #errors = new Map<string, number>();
 
   constructor(private readonly to: LogSink) {}
 
@@ -63,18 +63,22 @@ export class RepeatedRefusalsSink implements LogSink {
     this.#writeWithinLimit(level, at, message + more, fields);
   }
 
-  /** Writes the line, unless it is an error about a gateway socket and this time window already has
-   *  ERRORS_MAX of those. The first call after the window logs how many errors were omitted. */
+  /** Writes the line, unless it is an error about a socket and this time window already has ERRORS_MAX
+   *  of its kind. The first call after the window logs how many errors were omitted. */
   #writeWithinLimit(level: Level, at: Millis, message: string, fields?: LogFields): void {
     if (Math.abs(at - this.#windowAt) >= ERRORS_WINDOW_MILLIS) {
-      const omitted = this.#errors - ERRORS_MAX;
-      if (omitted > 0) this.to.write("warn", at, `Omitted ${omitted} more errors of gateway connections`);
+      for (const [kind, count] of this.#errors)
+        if (count > ERRORS_MAX)
+          this.to.write("warn", at, `Omitted ${count - ERRORS_MAX} more errors of ${kind} connections`);
       this.#windowAt = at;
-      this.#errors = 0;
+      this.#errors.clear();
     }
-    const isLimited =
-      level === "error" && fields?.kind === "gateway" && SOCKET_ADDRESS.test(fields.peer ?? "");
-    if (!isLimited || ++this.#errors <= ERRORS_MAX) this.to.write(level, at, message, fields);
+    if (level === "error" && fields?.kind !== undefined && SOCKET_ADDRESS.test(fields.peer ?? "")) {
+      const count = (this.#errors.get(fields.kind) ?? 0) + 1;
+      this.#errors.set(fields.kind, count);
+      if (count > ERRORS_MAX) return;
+    }
+    this.to.write(level, at, message, fields);
   }
 
   /**

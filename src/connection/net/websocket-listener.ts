@@ -203,7 +203,9 @@ class WebSocketLink extends Link {
 
   #refuse({ status, why }: HttpRefusal): void {
     const { ip, port } = this.#address;
-    this.driver.core.environment.log.error(`${ip}:${port} - websocket handshake error: ${why}`);
+    const peer = `${ip}:${port}`;
+    const { log } = this.driver.core.environment;
+    log.error(`${peer} - websocket handshake error: ${why}`, { kind: "client", peer });
     this.#respond(status);
   }
 

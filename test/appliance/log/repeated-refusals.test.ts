@@ -87,3 +87,16 @@ test("a flood of errors from many addresses is counted, and does not hide the er
     "60 later",
   ]);
 });
+
+test("a flood at one kind of port is counted too, and does not hide the errors at another", () => {
+  const { sink, lines } = makeSink();
+  for (let i = 0; i < 1_000; i++)
+    sink.write("error", i, `10.0.0.1:${i} - refused`, { kind: "client", peer: `10.0.0.1:${i}` });
+  sink.write("error", 2_000, "10.0.0.2:1 - refused", { kind: "route", peer: "10.0.0.2:1" });
+  sink.write("info", 60_000, "later");
+  expect(lines.slice(100)).toEqual([
+    "2 10.0.0.2:1 - refused",
+    "60 Omitted 900 more errors of client connections",
+    "60 later",
+  ]);
+});
