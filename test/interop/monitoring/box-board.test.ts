@@ -8,7 +8,7 @@ import { describeUnless, whyNo } from "../../lab/skip.ts";
 import { panelsOf, withVariables } from "../../lab/tools/grafana.ts";
 import { evaluate, PROMTOOL, type Scrapes } from "../../lab/tools/promtool.ts";
 import { World } from "../../lab/topology/world.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();
@@ -46,9 +46,10 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNo("promtool", PROMTOOL
     });
     for (const index of [0, 1, 1]) await world.client("east", { account: "A", index });
     const scrape = (index: number, ...wanted: RegExp[]) =>
-      until(`the metrics match ${wanted}`, async () => {
+      eventually(async () => {
         const text = await metricsAt(world.member("east", index));
-        return wanted.every((line) => line.test(text)) && text;
+        for (const line of wanted) expect(text).toMatch(line);
+        return text;
       });
     // A box reviews its peers once a second, so it may know the edge server before it knows west's server.
     const knowsAll = [/^isthmus_edges\{.*"up"\} 1$/m, /^isthmus_servers\{region="west",state="up"\} 1$/m];

@@ -10,7 +10,7 @@ import { loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -37,7 +37,7 @@ async function startWest(timeout = 5): Promise<{ first: Member; url: string; tls
     });
   const first = await start("localhost", listen, { listen: route });
   await start("second.invalid", loopback(), { listen: loopback(), routes: [`nats://${route}`] });
-  await first.process.logged(/Route connection created/, 20_000);
+  await eventually(() => expect(first.log).toMatch(/Route connection created/), 20_000);
   return { first, url: `nats://${listen.replace("127.0.0.1", "localhost")}`, tls: authority.tls("east") };
 }
 
@@ -86,7 +86,7 @@ describeUnless(whyNoIsthmus() ?? whyNoCertificates() ?? whyAbsent("2.15"), "the 
       await east.reload((old) =>
         JSON.parse(JSON.stringify(old).replace(`"${url}"`, `"${url}","nats://second.invalid:7222"`)),
       );
-      await until("the entry clears", async () => (await refusal()) === undefined, 20_000);
+      await eventually(async () => expect(await refusal()).toBeUndefined(), 20_000);
     },
   );
 
@@ -100,9 +100,8 @@ describeUnless(whyNoIsthmus() ?? whyNoCertificates() ?? whyAbsent("2.15"), "the 
       });
       await until("the password is blamed", () => entryOf(east, /Authorization Violation/), 20_000);
       // The URLs are dialed in random order, so it takes several rounds for the learned URL to come last.
-      await until(
-        "eight logins have failed",
-        () => first.log.split("authentication error").length > 8,
+      await eventually(
+        () => expect(first.log.split("authentication error").length).toBeGreaterThan(8),
         40_000,
       );
       expect(east.log).not.toMatch(/Error connecting to gateway.*altnames/);

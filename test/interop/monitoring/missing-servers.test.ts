@@ -5,12 +5,12 @@ import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
-import { commandAt, untilStatus } from "../../lab/monitoring/commands.ts";
-import { metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
+import { commandAt, statusAt } from "../../lab/monitoring/commands.ts";
+import { metricsAt } from "../../lab/monitoring/endpoints.ts";
 import { loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(180_000);
 guardProcesses();
@@ -54,15 +54,13 @@ function startEdge(name: string, hub: string): Promise<Member> {
   return world.run(name, "2.15", { leafnodes: { remotes: [{ url: `nats://shop:right@${hub}` }] } });
 }
 
-async function untilKinds(box: Member, kinds: readonly string[]): Promise<Statusz> {
-  const probe = async (): Promise<Statusz> => {
-    const status = await monitor<Statusz>(box, "statusz");
-    const found = status.problems.map(({ kind }) => kind).sort();
-    if (found.join() !== kinds.join()) throw new Error(JSON.stringify(status));
-    return status;
-  };
-  return until(`${box.name} reports ${kinds.join(", ")}`, probe, 90_000);
+async function expectKinds(box: Member, kinds: readonly string[]): Promise<Statusz> {
+  const status = await statusAt(box);
+  expect(status.problems.map(({ kind }) => kind).sort(), JSON.stringify(status)).toEqual([...kinds]);
+  return status;
 }
+
+const edgesAt = async (box: Member) => (await statusAt(box)).edges;
 
 describeWith(
   "two boxes with edge servers, beside a region of three nats-servers",
@@ -89,40 +87,49 @@ describeWith(
       });
       const [stopped, locked] = [await startEdge("edge-1", hubs[0]!), await startEdge("edge-2", hubs[1]!)];
       await startEdge("edge-3", hubs[1]!);
-      for (const box of boxes) await untilStatus(box, "all edges", ({ edges }) => edges?.connected === 3);
+      for (const box of boxes)
+        await eventually(async () => expect(await edgesAt(box)).toMatchObject({ connected: 3 }));
       await stopped.stop();
       // Absent servers are listed by the time of their departure, which another box learns with a delay.
-      await untilStatus(boxes[1]!, "edge-1 has left", ({ edges }) => edges?.connected === 2);
+      await eventually(async () => expect(await edgesAt(boxes[1]!)).toMatchObject({ connected: 2 }));
       await locked.edit((config) => JSON.parse(JSON.stringify(config).replace(":right@", ":wrong@")));
       await locked.restart();
 
       const kinds = ["JetStream domain differs", "edge missing", "edge refused", "server cut off"];
-      const { regions, edges, problems } = await untilKinds(boxes[1]!, kinds);
-      expect(regions.map(({ servers }) => servers!.map(({ name, state }) => `${name} ${state}`))).toEqual([
-        ["gw-1 up", "gw-2 up"],
-        ["localhost missing", "west-1 up", "west-2 up"],
-      ]);
-      expect(edges).toMatchObject({
-        connected: 1,
-        absent_servers: [
-          { name: "edge-2", host: "127.0.0.1", state: "refused" },
-          { name: "edge-1", host: "127.0.0.1", state: "missing" },
-        ],
-      });
-      expect(problems.find(({ kind }) => kind === kinds[0])!.reason).toContain(
-        '"typo" here, but "hub" in west',
+      await eventually(async () => {
+        const { regions, edges, problems } = await expectKinds(boxes[1]!, kinds);
+        expect(regions.map(({ servers }) => servers!.map(({ name, state }) => `${name} ${state}`))).toEqual([
+          ["gw-1 up", "gw-2 up"],
+          ["localhost missing", "west-1 up", "west-2 up"],
+        ]);
+        expect(edges).toMatchObject({
+          connected: 1,
+          absent_servers: [
+            { name: "edge-2", host: "127.0.0.1", state: "refused" },
+            { name: "edge-1", host: "127.0.0.1", state: "missing" },
+          ],
+        });
+        expect(problems.find(({ kind }) => kind === kinds[0])!.reason).toContain(
+          '"typo" here, but "hub" in west',
+        );
+        expect(await metricsAt(boxes[1]!)).toContain(
+          'isthmus_server_missing_info{region="west",server="localhost"',
+        );
+      }, 90_000);
+      const ofSouth = await eventually(
+        () => expectKinds(south, ["server cut off", "system account differs"]),
+        90_000,
       );
-      expect(await metricsAt(boxes[1]!)).toContain(
-        'isthmus_server_missing_info{region="west",server="localhost"',
-      );
-      const ofSouth = await untilKinds(south, ["server cut off", "system account differs"]);
       expect(ofSouth.problems[1]!.reason).toContain('"SYS" here, but "$SYS" in west');
 
-      await untilStatus(boxes[0]!, "two absent edges", ({ edges }) => edges?.absent === 2);
+      await eventually(async () => expect(await edgesAt(boxes[0]!)).toMatchObject({ absent: 2 }));
       expect((await commandAt(boxes[0]!, "dismiss", "edge-3")).code).toBe(1);
       expect((await commandAt(boxes[0]!, "dismiss", "edge-1")).out).toBe("dismissed edge-1\n");
-      for (const box of boxes) await untilStatus(box, "one absent edge", ({ edges }) => edges?.absent === 1);
-      expect((await commandAt(boxes[1]!, "status")).out).toContain("servers of east: gw-1, gw-2");
+      for (const box of boxes)
+        await eventually(async () => expect(await edgesAt(box)).toMatchObject({ absent: 1 }));
+      await eventually(async () =>
+        expect((await commandAt(boxes[1]!, "status")).out).toContain("servers of east: gw-1, gw-2"),
+      );
     });
   },
 );

@@ -11,7 +11,7 @@ import { commandFor } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses, ServerProcess } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -90,11 +90,11 @@ for (const kind of ["2.15", "isthmus"] as const)
     test("stays in lame duck mode when SIGTERM follows the preStop hook", async () => {
       const client = await connect({ port, reconnect: false });
       await signal("ldm");
-      await server.logged(/Entering lame duck mode/);
+      await eventually(() => expect(server.log).toMatch(/Entering lame duck mode/));
       if (server.running) server.signal("SIGTERM");
       await client.closed();
       await until("it ends", () => !server.running);
-      await server.logged(/Closing existing clients.*Server Exiting/s);
+      await eventually(() => expect(server.log).toMatch(/Closing existing clients.*Server Exiting/s));
       expect(server.exitCode).toBe(0);
     });
   });

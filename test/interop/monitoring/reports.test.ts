@@ -15,7 +15,7 @@ import { firedAlerts, PROMTOOL } from "../../lab/tools/promtool.ts";
 import { descriptionOf, SMALLEST, withGateways, withLogin } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -31,14 +31,11 @@ function linesOf(status: Statusz): string[] {
 
 /** Waits until the server lists exactly these problems. */
 async function lists(server: Member, lines: readonly string[], withinMillis = 20_000): Promise<Statusz> {
-  let status = await statusOf(server);
-  const isListed = async () => {
-    status = await statusOf(server);
-    return Bun.deepEquals(linesOf(status), lines);
-  };
-  await until(`${server.name} lists ${lines}`, isListed, withinMillis).catch(() => {});
-  expect(linesOf(status)).toEqual([...lines]);
-  return status;
+  return eventually(async () => {
+    const status = await statusOf(server);
+    expect(linesOf(status)).toEqual([...lines]);
+    return status;
+  }, withinMillis);
 }
 
 /** Waits until the text of `isthmus explain` has these words. */
@@ -46,8 +43,7 @@ async function explains(server: Member, acc: string, subject: string, words: Reg
   const textOf = ({ text, below = [] }: ExplanationLine): string => [text, ...below.map(textOf)].join("\n");
   const path = `/explainz?${new URLSearchParams({ acc, subject })}`;
   const ask = async () => textOf(explanationOf(await monitor<Explainz>(server, path)));
-  await until(`explain says ${words}`, async () => words.test(await ask()), 20_000).catch(() => {});
-  expect(await ask()).toMatch(words);
+  await eventually(async () => expect(await ask()).toMatch(words), 20_000);
 }
 
 describeWith("two pairs of sidecars", ["isthmus", "2.15"], () => {
@@ -86,17 +82,15 @@ describeWith("two pairs of sidecars", ["isthmus", "2.15"], () => {
   afterAll(() => world?.close());
 
   test("each server knows who is active in both regions", async () => {
-    const { regions } = await statusOf(east);
-    const report = { standbys: 1, accounts: 2, accounts_up: 2 };
-    expect(regions).toMatchObject([
-      { name: "east", link: "own", report },
-      { name: "west", link: "up", report },
-    ]);
-    const agrees = async () => {
+    await eventually(async () => {
+      const { regions } = await statusOf(east);
+      const report = { standbys: 1, accounts: 2, accounts_up: 2 };
+      expect(regions).toMatchObject([
+        { name: "east", link: "own", report },
+        { name: "west", link: "up", report },
+      ]);
       expect((await statusOf(standby)).regions[0]!.report).toEqual(regions[1]!.report!);
-      return true;
-    };
-    await until("west's standby has the same report", agrees, 20_000);
+    }, 20_000);
   });
 
   test("explain tells an account that west does not have from one without subscribers", async () => {
@@ -234,12 +228,15 @@ describeWith("a report", ["isthmus"], () => {
       await west.reload((config) => ({ ...config, no_such_key: 1 }));
       await lists(east, ["west: reload failed"]);
       const repair = cut("sever", gatewayCables(world, [east], [west]));
-      await until("west is unknown", async () => (await statusOf(east)).regions[1]!.report === undefined);
-      expect((await statusOf(east)).problems).toMatchObject([{ region: "east", about: "west" }]);
+      await eventually(async () => {
+        const { regions, problems } = await statusOf(east);
+        expect(regions[1]!.report).toBeUndefined();
+        expect(problems).toMatchObject([{ region: "east", about: "west" }]);
+      });
       await west.reload(() => before);
       repair();
-      await east.process.logged(/Connection to gateway "west" resumed/, 20_000);
-      await until("west is known", async () => (await statusOf(east)).regions[1]!.report !== undefined);
+      await eventually(() => expect(east.log).toMatch(/Connection to gateway "west" resumed/), 20_000);
+      await eventually(async () => expect((await statusOf(east)).regions[1]!.report).toBeDefined());
       await lists(east, []);
     } finally {
       await world.close();

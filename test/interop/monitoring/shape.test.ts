@@ -8,7 +8,7 @@ import { freePorts, type Ports } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { differences } from "./differences.ts";
 
 setDefaultTimeout(60_000);
@@ -188,7 +188,9 @@ describeUnless(whyNoIsthmus() ?? why, "Isthmus shows what nats-server shows", ()
       "/connz?user=a",
       "/connz?acc=nope",
     ]) {
-      expect([path, await kinds(isthmus, path)]).toEqual([path, await kinds(real, path)]);
+      await eventually(async () =>
+        expect([path, await kinds(isthmus, path)]).toEqual([path, await kinds(real, path)]),
+      );
     }
   });
 

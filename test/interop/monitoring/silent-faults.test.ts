@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { delay } from "../../lab/faults/faults.ts";
 import { type JsonObject, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
-import { commandAt, untilNoProblem, untilProblem, untilStatus } from "../../lab/monitoring/commands.ts";
+import { commandAt, expectNoProblem, expectProblem, statusAt } from "../../lab/monitoring/commands.ts";
 import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { freePort, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -14,7 +14,7 @@ import { SMALLEST, securedDescriptionOf, tlsBlocksOf } from "../../lab/topology/
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(180_000);
 guardProcesses();
@@ -80,7 +80,10 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "isth
   });
 
   test.concurrent("equal JetStream domains", async () => {
-    const { reason } = await untilProblem(servers.sidecar[0], "equal JetStream domains");
+    const { reason } = await eventually(
+      () => expectProblem(servers.sidecar[0], "equal JetStream domains"),
+      40_000,
+    );
     expect(reason).toContain('the JetStream domain "main" too');
   });
 
@@ -97,13 +100,13 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "isth
     }
     const isOurs = ({ kind, region }: { kind: string; region: string }) =>
       kind === "gateways beside sidecars" && region === "east";
-    const { problems } = await untilStatus(servers.sidecar[0], "gateways", (now) =>
-      now.problems.some(isOurs),
-    );
-    expect(problems.find(isOurs)).toMatchObject({
-      about: "west",
-      reason: expect.stringContaining("at EAST2"),
-    });
+    await eventually(async () => {
+      const { problems } = await statusAt(servers.sidecar[0]);
+      expect(problems.find(isOurs)).toMatchObject({
+        about: "west",
+        reason: expect.stringContaining("at EAST2"),
+      });
+    }, 40_000);
   });
 
   test.concurrent.each([...MODES])("a file that is not reloaded, and a broken one, of a %s", async (mode) => {
@@ -111,24 +114,24 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "isth
     if (mode === "tunnel") await tunnelReloaded.promise;
     const { config } = west;
     await west.edit(() => ({ ...config, debug: true }));
-    const { notices } = await untilStatus(west, "a notice", (now) =>
-      /file not reloaded/.test(JSON.stringify(now)),
-    );
-    expect(notices!.find(({ kind }) => kind === "file not reloaded")!.reason).toEndWith("differs in debug");
+    await eventually(async () => {
+      const { notices } = await statusAt(west);
+      expect(notices?.find(({ kind }) => kind === "file not reloaded")?.reason).toEndWith("differs in debug");
+    }, 40_000);
     await west.edit(() => ({ ...config, "s3cret-in-the-wrong-place": 1 }));
-    const { reason } = await untilProblem(west, "file unusable");
+    const { reason } = await eventually(() => expectProblem(west, "file unusable"), 40_000);
     expect(reason).toMatch(/an error in .*\.yaml, line \d+/);
     expect(reason).not.toContain("s3cret");
     expect((await commandAt(west, "status")).code).toBe(1);
     await west.edit(() => config);
-    await untilNoProblem([west], "file unusable");
+    await eventually(() => expectNoProblem([west], "file unusable"), 40_000);
   });
 
   test.concurrent("a certificate that the sidecar's cluster will refuse, and keeps the connections", async () => {
     const [, west] = servers.sidecar;
     const log = west.logFromNow();
     foreign.renew(tlsBlocksOf(west).leaf!);
-    const { remedy } = await untilProblem(west, "next login fails");
+    const { remedy } = await eventually(() => expectProblem(west, "next login fails"), 40_000);
     expect(remedy).toContain("ca_file");
     expect(log()).not.toMatch(ACCOUNT_CLOSED);
   });
@@ -138,7 +141,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "isth
     const [log, hubLog] = [east.logFromNow(), hub.logFromNow()];
     const { cert_file } = tlsBlocksOf(east).leaf!;
     await Bun.write(cert_file as string, `${await Bun.file(cert_file as string).text()}\n`);
-    await until("the hub has seen the login", () => /Leafnode connection closed/.test(hubLog()), WAIT_MILLIS);
+    await eventually(() => expect(hubLog()).toMatch(/Leafnode connection closed/), WAIT_MILLIS);
     expect(log()).not.toMatch(ACCOUNT_CLOSED);
     expect((await problemsAt(east)).map(({ kind }) => kind)).not.toContain("next login fails");
   });
@@ -159,8 +162,8 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "isth
         .join();
     await west.reload((config) => ({ ...config, gateway: { ...(config["gateway"] as JsonObject), tls } }));
     tunnelReloaded.resolve();
-    await until("west is refused twice", async () => (await refusedAt(west)) === "east,west", WAIT_MILLIS);
-    await until("east refuses west", async () => (await refusedAt(east)) === "west", WAIT_MILLIS);
+    await eventually(async () => expect(await refusedAt(west)).toBe("east,west"), WAIT_MILLIS);
+    await eventually(async () => expect(await refusedAt(east)).toBe("west"), WAIT_MILLIS);
     expect(await connectionIds(west)).toEqual(before);
   });
 
@@ -179,30 +182,29 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "isth
     ];
     const accounts = { PORT: {}, LOGIN: {}, TLS: {}, OWN: {} };
     const box = await world.run("box", "isthmus", { accounts, leafnodes: { remotes } });
-    const hasRemedies = async (): Promise<boolean> => {
+    await eventually(async () => {
       expect((await problemsAt(box)).map(({ remedy }) => remedy)).toEqual(
         ["nothing accepts connections", "refuses the login", "ca_file", "ca_file"].map(
           expect.stringContaining,
         ),
       );
-      return true;
-    };
-    await until("each has its remedy", hasRemedies, WAIT_MILLIS);
+    }, WAIT_MILLIS);
     await Bun.write(remotes[2]!.tls!["cert_file"] as string, "half a certificate");
-    expect((await untilProblem(box, "file unusable")).reason).toContain("TLS of leafnodes.remotes[2]");
+    const { reason } = await eventually(() => expectProblem(box, "file unusable"), 40_000);
+    expect(reason).toContain("TLS of leafnodes.remotes[2]");
     await box.stop();
   });
 
   test("a round trip of seconds, and a sidecar's certificate that the other region will refuse", async () => {
     const [east, west] = servers.sidecar;
     foreign.renew(tlsBlocksOf(west).gateway);
-    const isRefused = async () =>
-      (await problemsAt(west)).some((each) => each.about === "east/1" && each.code !== undefined);
-    await until("east refuses the new certificate", isRefused, WAIT_MILLIS);
-    expect((await problemsAt(west)).find(({ about }) => about === "east/1")!.kind).toBe("next login fails");
+    await eventually(async () => {
+      const refusal = (await problemsAt(west)).find(({ about }) => about === "east/1");
+      expect(refusal).toMatchObject({ kind: "next login fails", code: expect.any(String) });
+    }, WAIT_MILLIS);
     delay([...world.cables("west/1").gateways, ...tunnels.taps("west")], 1_100);
     for (const server of [east, servers.tunnel[0]]) {
-      const { reason } = await untilProblem(server, "slow round trip");
+      const { reason } = await eventually(() => expectProblem(server, "slow round trip"), 40_000);
       expect(reason).toMatch(/^a round trip to west(\/1)? takes \d+\.\d s/);
     }
   });

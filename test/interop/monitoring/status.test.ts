@@ -6,7 +6,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { descriptionOf, SMALLEST, socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -18,15 +18,11 @@ const WAIT_MILLIS = 75_000;
 
 /** Waits for a screen that matches, and checks that it fits a terminal of 80 by 24. */
 async function screenWith(pattern: RegExp): Promise<{ code: number; out: string }> {
-  const shown = await until(
-    `isthmus status shows ${pattern}`,
-    async () => {
-      const told = await isthmus("status", ...ADMIN);
-      expect(told.out).toMatch(pattern);
-      return told;
-    },
-    WAIT_MILLIS,
-  );
+  const shown = await eventually(async () => {
+    const told = await isthmus("status", ...ADMIN);
+    expect(told.out).toMatch(pattern);
+    return told;
+  }, WAIT_MILLIS);
   const lines = shown.out.split("\n");
   expect(lines.length).toBeLessThanOrEqual(24);
   expect(lines.filter((line) => Bun.stringWidth(line) > 80)).toEqual([]);

@@ -18,7 +18,7 @@ import { meshRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -341,9 +341,9 @@ describeWith("requests in the system account of Isthmus and a nats-server 2.15",
     const taken = await asked(client, of("ISTHMUS", "RELOAD"));
     expect(Object.keys(taken)).toEqual(["server"]);
     expect((await asked(client, of("ISTHMUS", "VARZ"))).data!["max_payload"]).toBe(65_536);
-    await member.process.logged(/Reloaded configuration: 1 change/);
-    await member.process.logged(/System account request RELOAD from region "EAST"/);
+    await eventually(() => expect(member.log).toMatch(/Reloaded configuration: 1 change/));
+    await eventually(() => expect(member.log).toMatch(/System account request RELOAD from region "EAST"/));
     await asked(await operator("ISTHMUS"), of("ISTHMUS", "RELOAD"));
-    await member.process.logged(/System account request RELOAD from user "SYS-user"/);
+    await eventually(() => expect(member.log).toMatch(/System account request RELOAD from user "SYS-user"/));
   });
 });

@@ -18,7 +18,7 @@ import { meshRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -66,10 +66,9 @@ function alone(world: () => World): void {
     const id = await idOf(world(), "ISTHMUS");
     const said = await run("server", "config", "reload", id, "--force");
     expect(said).toContain("Server information for ISTHMUS1");
-    await until("the reload is logged", () => {
-      expect(world().member("ISTHMUS").log).toContain("Reloaded configuration: no changes");
-      return true;
-    });
+    await eventually(() =>
+      expect(world().member("ISTHMUS").log).toContain("Reloaded configuration: no changes"),
+    );
   });
 }
 
@@ -208,10 +207,9 @@ function together(world: () => World, at: string): void {
   test("server config reload reaches Isthmus", async () => {
     const from = world().member("ISTHMUS").log.length;
     await run("server", "config", "reload", await idOf(world(), "ISTHMUS"), "--force");
-    await until("the reload is logged", () => {
-      expect(world().member("ISTHMUS").log.slice(from)).toContain("Reloaded configuration: no changes");
-      return true;
-    });
+    await eventually(() =>
+      expect(world().member("ISTHMUS").log.slice(from)).toContain("Reloaded configuration: no changes"),
+    );
   });
 
   test("top shows the clients of Isthmus", async () => {

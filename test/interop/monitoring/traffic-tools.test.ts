@@ -13,7 +13,7 @@ import { withGateways } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { collect, publishNumbers, reaches, serve } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -37,11 +37,6 @@ async function planned(server: Member, keys: JsonObject): Promise<{ text: string
   return { text: text.out, trial: JSON.parse(json.out).traffic };
 }
 
-function untilDenied(server: Member): Promise<unknown> {
-  const isCounted = async () => (await monitor<Trafficz>(server, "trafficz")).totals.denied.messages > 0;
-  return until(`${server.name} has denied a message`, isCounted);
-}
-
 describeWith("the traffic of sidecars", ["isthmus", "2.15"], () => {
   const pair = usePair();
   const ALLOW = ["probe.>", "orders.>", "stock"];
@@ -62,7 +57,10 @@ describeWith("the traffic of sidecars", ["isthmus", "2.15"], () => {
     east.publish("orders.secret", "x");
     await west.request("stock", "tea", { timeout: 10_000 });
     await orders.has(ORDERS);
-    await untilDenied(pair().active);
+    await eventually(async () => {
+      const { totals } = await monitor<Trafficz>(pair().active, "trafficz");
+      expect(totals.denied.messages).toBeGreaterThan(0);
+    });
   });
 
   test("is shown by pattern at the active server, which the standby names", async () => {
@@ -74,8 +72,10 @@ describeWith("the traffic of sidecars", ["isthmus", "2.15"], () => {
     const filters = ["--account", "APP", "--verdict", "denied", "--period", "day"];
     const denied = await commandAt(pair().active, "traffic", ...filters, "--json");
     expect(JSON.parse(denied.out)).toMatchObject({ period: "day", rows: [{ pattern: "orders.secret" }] });
-    expect((await commandAt(pair().standby, "traffic")).out).toContain(
-      `standby: ${pair().active.name} forwards`,
+    await eventually(async () =>
+      expect((await commandAt(pair().standby, "traffic")).out).toContain(
+        `standby: ${pair().active.name} forwards`,
+      ),
     );
   });
 

@@ -13,7 +13,7 @@ import { withGateways } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { DistantBucket, DistantStream } from "../../lab/traffic/jetstream.ts";
 import { allReach, collect, numbers, reaches, serve, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -131,7 +131,7 @@ describeWith("allow lists without inboxes", ["isthmus", "2.15"], () => {
       expect(await known()).not.toContain("*.patients.bob");
     }
     await east.close();
-    await until("the part is withdrawn", async () => !(await known()).includes("patients"));
+    await eventually(async () => expect(await known()).not.toContain("patients"));
     expect(received.texts).toEqual(numbers(2));
   });
 

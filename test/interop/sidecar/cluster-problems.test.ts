@@ -6,7 +6,7 @@ import { metricsAt, problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { accountsOf, type ClusterSpec } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 const sidecar = (name: string, more: Partial<ClusterSpec> = {}): ClusterSpec => ({
   name,
@@ -17,15 +17,13 @@ const sidecar = (name: string, more: Partial<ClusterSpec> = {}): ClusterSpec => 
 
 /** Waits until one of the servers lists exactly these problems, as "kind account about". */
 async function listed(servers: readonly Member[], expected: readonly string[]): Promise<void> {
-  const isListed = async (): Promise<boolean> => {
+  await eventually(async () => {
     const lists = await Promise.all(servers.map(problemsAt));
     const words = lists.map((list) =>
       list.map(({ kind, account, about }) => [kind, account, about].join(" ").trim()).sort(),
     );
     expect(words).toContainEqual([...expected].sort());
-    return true;
-  };
-  await until("the problems are listed", isListed, 30_000);
+  });
 }
 
 describeWith("settings of the cluster's accounts", ["2.15"], () => {
@@ -77,14 +75,18 @@ describeWith("settings of the cluster's accounts", ["2.15"], () => {
       "import too wide ALL",
     ];
     await listed([server], expected);
-    const metrics = await metricsAt(server);
-    expect(metrics).toMatch(/^isthmus_problems\{.*kind="mapping applied twice",severity="warning"\} 1$/m);
-    expect(metrics).toMatch(/^isthmus_notices\{.*kind="latency not tracked"\} 1$/m);
-    expect(metrics).not.toContain('kind="account down"');
-    await server.process.logged(
-      /Problem \(mapping applied twice\) in account "APP": .*"canary".*has as its source/,
+    await eventually(async () => {
+      const metrics = await metricsAt(server);
+      expect(metrics).toMatch(/^isthmus_problems\{.*kind="mapping applied twice",severity="warning"\} 1$/m);
+      expect(metrics).toMatch(/^isthmus_notices\{.*kind="latency not tracked"\} 1$/m);
+      expect(metrics).not.toContain('kind="account down"');
+    });
+    await eventually(
+      () =>
+        expect(server.log).toMatch(
+          /Problem \(mapping applied twice\) in account "APP": .*"canary".*has as its source/,
+        ),
       15_000,
-      0,
     );
     const accounts = accountsWith({ FINE: fine });
     await Promise.all(

@@ -18,7 +18,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { underTraffic } from "../../lab/traffic/flow.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -52,8 +52,10 @@ async function remoteOf(server: string, account: string) {
 }
 
 async function hasState(server: string, account: string, state: string | undefined): Promise<void> {
-  const isSo = async () => (await remoteOf(server, account))?.state === state;
-  await until(`${account} is ${state} at ${server}`, isSo, WITHIN_MILLIS);
+  await eventually(
+    async () => expect((await remoteOf(server, account))?.state as unknown).toBe(state),
+    WITHIN_MILLIS,
+  );
 }
 
 async function problemsAt(server: string): Promise<string[]> {
@@ -65,11 +67,7 @@ async function problemsAt(server: string): Promise<string[]> {
 }
 
 const hasProblems = (server: string, ...wanted: string[]) =>
-  until(
-    `${server} lists ${wanted}`,
-    async () => `${await problemsAt(server)}` === `${wanted}`,
-    WITHIN_MILLIS,
-  );
+  eventually(async () => expect(await problemsAt(server)).toEqual(wanted), WITHIN_MILLIS);
 
 async function roles(): Promise<{ active: string; standby: string }> {
   const find = async () => {

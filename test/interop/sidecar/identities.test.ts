@@ -19,7 +19,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { underTraffic } from "../../lab/traffic/flow.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -53,11 +53,12 @@ async function reasonOf(server: string, kind: string, account: Name): Promise<st
 }
 
 function problemAt(server: string, kind: string, account: Name, text = ""): Promise<string> {
-  const find = async () => {
-    const reason = (await reasonOf(server, kind, account)) ?? "";
-    return reason !== "" && reason.includes(text) && reason;
-  };
-  return until(`${server} lists "${kind}" for ${account}`, find, WITHIN_MILLIS);
+  return eventually(async () => {
+    const reason = await reasonOf(server, kind, account);
+    expect(reason, `"${kind}" for ${account} at ${server}`).toBeTruthy();
+    expect(reason).toContain(text);
+    return reason!;
+  }, WITHIN_MILLIS);
 }
 
 async function hasState(server: string, account: Name, state: string | undefined): Promise<void> {
@@ -175,9 +176,9 @@ describeWith("sidecars whose files belong to other accounts", ["2.15"], () => {
     expect(await reasonOf("west/1", "account unmatched", "SHOP")).toBeUndefined();
     // Until west sends its next report, the explanation rests on the one from just after its restart.
     const explain = ["explain", "SHOP", "a", "--from", "leaf", "--admin", pathOf(standby, ".sock")];
-    await until(
-      "the explanation names the cause",
-      async () => (await isthmus(...explain)).out.includes("this name refers to a different account"),
+    await eventually(
+      async () =>
+        expect((await isthmus(...explain)).out).toContain("this name refers to a different account"),
       WITHIN_MILLIS,
     );
   });
@@ -260,7 +261,7 @@ describeWith("sidecars whose files belong to other accounts", ["2.15"], () => {
     await world.member(active).kill();
     await hasState(standby, "MAIN", "connected");
     const log = world.member(standby).logFromNow();
-    await until("it has tried to log in again", () => log().includes("Account Mismatch"), WITHIN_MILLIS);
+    await eventually(() => expect(log()).toContain("Account Mismatch"), WITHIN_MILLIS);
     expect(await crossed()).toEqual([]);
     await give(standby, "ALONE");
     await hasState(standby, "ALONE", "connected");

@@ -10,7 +10,7 @@ import { freePort } from "../../lab/ports.ts";
 import { guardProcesses, type ServerProcess } from "../../lab/process.ts";
 import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { commandLine } from "../../support/command-line.ts";
 
 setDefaultTimeout(60_000);
@@ -85,7 +85,7 @@ for (const kind of ["2.15", "2.14", "2.12", "2.11", "2.10", "2.9", "2.8"] as con
         const east = await imported(conf);
         const hub = await east.hub(kind);
         await east.start("isthmus", WEST, leafNode(login));
-        await until("it is refused", () => hub.log.includes("certificate signed by unknown authority"));
+        await eventually(() => expect(hub.log).toContain("certificate signed by unknown authority"));
         expect(await east.leafCount()).toBe(0);
         rmSync(join(root, EAST_1), { recursive: true });
         certify("east", EAST_1);
@@ -106,7 +106,7 @@ describeWith("the sidecar", ["isthmus", "2.15"], () => {
     const east = await imported("");
     await east.hub("2.15", WEST);
     const sidecar = await east.sidecar();
-    await until("it refuses the hub", () => /issuer|self.signed/i.test(sidecar.log));
+    await eventually(() => expect(sidecar.log).toMatch(/issuer|self.signed/i));
   });
 
   test.each(["east/2", "east/3"])("does not mistake a server of another region for %s", async (name) => {
@@ -119,7 +119,7 @@ describeWith("the sidecar", ["isthmus", "2.15"], () => {
       ${TLS}
       gateways: [{ name: east/1, url: "nats://${EAST_1}:${east.gateway}" }]`;
     await east.start("isthmus", WEST, `${leafNode("")}\n${gateway}`);
-    await until("it is refused", () => sidecar.log.includes(`gateway "${name}" may not connect`));
+    await eventually(() => expect(sidecar.log).toContain(`gateway "${name}" may not connect`));
     expect(sidecar.log).not.toContain("registered");
   });
 });

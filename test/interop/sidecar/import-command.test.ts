@@ -11,7 +11,7 @@ import { freePort } from "../../lab/ports.ts";
 import { guardProcesses, type ServerProcess } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
-import { rejectionOf, until } from "../../lab/wait.ts";
+import { eventually, rejectionOf, until } from "../../lab/wait.ts";
 import { commandLine } from "../../support/command-line.ts";
 
 setDefaultTimeout(60_000);
@@ -83,7 +83,7 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
     const remote = `url: "tls://app:app@localhost:${port}", tls { ca_file: tls/region.crt }`;
     writeFileSync(join(dir, "edge.conf"), `listen: 127.0.0.1:-1\nleaf { remotes: [ { ${remote} } ] }`);
     await start("2.15", join(dir, "edge.conf"), {});
-    await servers[0]!.logged(/didn't provide a certificate/);
+    await eventually(() => expect(servers[0]!.log).toMatch(/didn't provide a certificate/));
   }
 
   test.each(CLUSTERS)("a cluster with %j", async (conf, login, accounts) => {
@@ -114,7 +114,7 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
     const url = `nats-leaf://${login.token === undefined ? "" : `${login.token}@`}127.0.0.1:${leaf}`;
     writeFileSync(join(dir, "edge.conf"), `listen: 127.0.0.1:-1\nleaf { remotes: [ { url: '${url}' } ] }`);
     await start("2.15", join(dir, "edge.conf"), {});
-    await until("the leaf node logs in as before", async () => (await linked()).length > accounts.length);
+    await eventually(async () => expect((await linked()).length).toBeGreaterThan(accounts.length));
   });
 
   test("import writes nothing if one of its files exists, or if a sidecar would do harm", async () => {

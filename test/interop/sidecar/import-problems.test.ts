@@ -10,7 +10,7 @@ import { seededId } from "../../lab/seed.ts";
 import { accountsOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -123,13 +123,11 @@ describeWith("two clusters with sidecars", ["2.15"], () => {
 
   /** Waits until the sidecars list exactly these problems, as "kind account". */
   async function listed(east: readonly string[], west = east): Promise<void> {
-    const isListed = async (): Promise<boolean> => {
+    await eventually(async () => {
       const lists = await Promise.all(["east/1", "west/1"].map((name) => problemsAt(world.member(name))));
       const words = lists.map((list) => list.map(({ kind, account }) => `${kind} ${account}`).sort());
       expect(words).toEqual([east.toSorted(), west.toSorted()]);
-      return true;
-    };
-    await until("the problems are listed", isListed, WAIT_MILLIS);
+    }, WAIT_MILLIS);
   }
 
   test("an import that is too wide stops the account's own traffic, and narrow ones do not", async () => {

@@ -6,7 +6,7 @@ import { problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { seededId } from "../../lab/seed.ts";
 import { socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { interestIsKnown } from "./imports/measure.ts";
 import { accountsBlock, Regions } from "./imports/regions.ts";
 import { SHAPES, type Shape } from "./imports/shapes.ts";
@@ -140,7 +140,7 @@ describeWith("pairs beside clusters with imports", ["2.15"], () => {
     await regions.world.member("east").kill();
     const firstLine = async () =>
       (await isthmus("explain", "--admin", socketOf(name), "A0", "ev.x")).out.split("\n")[1];
-    await until("explain says so", async () => /problem \(account down\)/.test((await firstLine())!));
+    await eventually(async () => expect((await firstLine())!).toMatch(/problem \(account down\)/));
   });
 });
 
@@ -157,7 +157,7 @@ describeWith("an account whose JWT has a lower max_payload in one region", ["2.1
       await until("the last message arrives", () => sizes.includes(1));
       const sidecar = regions.sidecars("west")[0]!;
       expect([sizes, sidecar.log.includes("Maximum Payload")]).toEqual([[1_000, 1], false]);
-      await until("it is listed", async () => (await problemsAt(sidecar))[0]?.kind === "message too large");
+      await eventually(async () => expect((await problemsAt(sidecar))[0]?.kind).toBe("message too large"));
     } finally {
       await regions.close();
     }

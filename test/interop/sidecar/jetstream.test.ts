@@ -11,8 +11,7 @@ import {
 } from "@nats-io/jetstream";
 import { type NatsConnection, nanos } from "@nats-io/transport-node";
 import type { Problem } from "../../../src/monitoring/api/shapes/servers.ts";
-import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
-import { untilStatus } from "../../lab/monitoring/commands.ts";
+import { statusAt } from "../../lab/monitoring/commands.ts";
 import { countedAt, metricsAt, monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { usePair } from "../../lab/scenarios/pair/suite.ts";
@@ -22,7 +21,7 @@ import { loginOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { DistantStream } from "../../lab/traffic/jetstream.ts";
 import { allReach, collect, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -117,7 +116,7 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
     for (const job of await fetched(own.connection, name, JOBS)) await job.ackAck();
     await flushed();
     expect([await own.left(), await other.left()]).toEqual([0, JOBS]);
-    expect((await problem(`${name}/worker`))?.reason).toContain(`"east"`);
+    await eventually(async () => expect((await problem(`${name}/worker`))?.reason).toContain(`"east"`));
   });
 
   test.each(["EAST", "NORTH"] as const)(
@@ -179,7 +178,7 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
     await flushed();
     expect([await get("WEST", "files"), await get("EAST", "files")]).toEqual(["of west", "of east"]);
     expect(await get("EAST", "files", "--js-domain=west")).toBe("of west");
-    expect((await problem("files"))?.reason).toContain(`"east" and "west"`);
+    await eventually(async () => expect((await problem("files"))?.reason).toContain(`"east" and "west"`));
     // Large enough for flow control.
     const large = "x".repeat(8 << 20);
     await put("EAST", "far", large, "--js-domain=west");
@@ -299,18 +298,23 @@ describeWith("two domains with consumers of the same name", ["isthmus", "2.15"],
     expect([notice.kind, notice.notice, await dropped()]).toEqual(["equal JetStream names", true, 0]);
 
     expect(await work(0)).toEqual([]);
-    const { problems } = await untilStatus(pair().active, "a problem", ({ problems }) => problems.length > 0);
+    const problems = await eventually(async () => {
+      const { problems } = await statusAt(pair().active);
+      expect(problems).not.toBeEmpty();
+      return problems;
+    });
     expect(problems.map(({ kind }) => kind)).toEqual(["deliveries dropped"]);
     expect(problems[0]!.remedy).toStartWith("set feature_flags { js_ack_fc_v2: true }");
     const loss = { region: "east", about: "west", accounts: ["APP"], causes: ["name_clash"] };
     for (const server of [pair().active, pair().world.member("west/1")]) {
-      const reported = await until(`${server.name} shows the loss`, async () => {
-        const { losses = [] } = await monitor<Statusz>(server, "statusz");
-        return losses.find(({ lost_messages }) => lost_messages === JOBS);
+      await eventually(async () => {
+        const { losses = [] } = await statusAt(server);
+        expect(losses.find(({ lost_messages }) => lost_messages === JOBS)).toMatchObject(loss);
       });
-      expect(reported).toMatchObject(loss);
     }
-    expect(await metricsAt(pair().active)).toContain(`isthmus_lost_messages{region="east"} ${JOBS}\n`);
+    await eventually(async () =>
+      expect(await metricsAt(pair().active)).toContain(`isthmus_lost_messages{region="east"} ${JOBS}\n`),
+    );
 
     await setFlag(true);
     expect([(await work()).length, await dropped()]).toEqual([JOBS, JOBS]);

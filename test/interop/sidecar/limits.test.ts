@@ -9,7 +9,7 @@ import { headers, type NatsConnection } from "@nats-io/transport-node";
 import type { Problem } from "../../../src/monitoring/api/shapes/servers.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
-import { untilStatus } from "../../lab/monitoring/commands.ts";
+import { statusAt } from "../../lab/monitoring/commands.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { Pair } from "../../lab/scenarios/pair/pair.ts";
@@ -19,7 +19,7 @@ import { descriptionOf, type Layout, SMALLEST, socketOf } from "../../lab/topolo
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { Collector, collect, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -136,7 +136,7 @@ describeWith("sidecars beside clusters with limits", ["2.15"], () => {
       6, 5,
     ]);
     expect((await droppedAt(beside)) - before).toBe(1);
-    await until("it is listed", async () => (await problemsAt(beside)).includes("message too large APP"));
+    await eventually(async () => expect(await problemsAt(beside)).toContain("message too large APP"));
   });
 
   test("a message over an account's limit is dropped if the sidecar's configuration has that limit too", async () => {
@@ -145,7 +145,7 @@ describeWith("sidecars beside clusters with limits", ["2.15"], () => {
       for (const size of [10_000, 10_000, 10_001, 10_000]) east.publish(subject, new Uint8Array(size));
     });
     expect(sizes).toEqual([6, 10_000, 10_000, 10_000, 5]);
-    await until("it is listed", async () => (await problemsAt(beside)).includes("message too large SMALL"));
+    await eventually(async () => expect(await problemsAt(beside)).toContain("message too large SMALL"));
   });
 
   test("a message and a subscription with a subject of 70,000 bytes are dropped", async () => {
@@ -196,10 +196,9 @@ describeWith("sidecars beside clusters with limits", ["2.15"], () => {
       const subjects = [...(leafs ?? []), ...routes].flatMap((link) => link.subscriptions_list ?? []);
       return subjects.filter((subject) => subject.startsWith("many.")).length;
     };
-    await until(`each nats-server has ${count} subscriptions`, async () => {
-      expect(await Promise.all(pair.world.members("EAST").map(at))).toEqual([count, count]);
-      return true;
-    });
+    await eventually(async () =>
+      expect(await Promise.all(pair.world.members("EAST").map(at))).toEqual([count, count]),
+    );
   }
 
   test("interest over the cluster's limit is a problem, and is sent again when there is room", async () => {
@@ -208,9 +207,10 @@ describeWith("sidecars beside clusters with limits", ["2.15"], () => {
     const second = await subscribed(700);
     const isListed = async () => (await problemsAt(pair.active)).includes("subscription refused APP");
     await until("it is listed", isListed);
-    await untilStatus(pair.active, "it is recorded as a loss", ({ losses = [] }) =>
-      losses.some(({ causes }) => causes.includes("refused_interest")),
-    );
+    await eventually(async () => {
+      const { losses = [] } = await statusAt(pair.active);
+      expect(losses.flatMap(({ causes }) => causes)).toContain("refused_interest");
+    });
     await first.west.close();
     await until("the problem ends", async () => !(await isListed()));
     await until("the others are heard", async () => (await second.heard()) === 700);

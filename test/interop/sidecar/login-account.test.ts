@@ -6,15 +6,14 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Leafz } from "../../../src/monitoring/api/shapes/leafz.ts";
-import type { Problem } from "../../../src/monitoring/api/shapes/servers.ts";
 import type { JsonObject, Kind } from "../../lab/member.ts";
-import { monitor } from "../../lab/monitoring/endpoints.ts";
+import { monitor, problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { Operator } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -35,15 +34,13 @@ function withPasswords(kind: Kind, remote: JsonObject): Promise<World> {
 }
 
 async function expectRefusal(text: string): Promise<void> {
-  const find = async () => {
-    const answer = await fetch(`${world.member("east/1").monitorUrl}/healthz?details=1`);
-    const { problems = [] } = (await answer.json()) as { problems?: Problem[] };
-    return problems.find(({ code }) => code === "Account Mismatch");
-  };
-  expect(await until("the login is refused", find, 20_000)).toMatchObject({
-    kind: "account down",
-    reason: expect.stringContaining(text),
-  });
+  await eventually(async () => {
+    const problems = await problemsAt(world.member("east/1"));
+    expect(problems.find(({ code }) => code === "Account Mismatch")).toMatchObject({
+      kind: "account down",
+      reason: expect.stringContaining(text),
+    });
+  }, 20_000);
   const { remotes } = await monitor<Leafz>(world.member("east/1"), "leafz");
   expect(remotes.map(({ state }) => state)).not.toContain("connected");
 }

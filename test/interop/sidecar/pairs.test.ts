@@ -13,7 +13,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { commandLine } from "../../support/command-line.ts";
 
 setDefaultTimeout(90_000);
@@ -110,7 +110,7 @@ describeWith("two pairs with one file, in operator mode", ["isthmus", "2.15"], (
   test("a command reaches only the pair that it names", async () => {
     expect((await command("reload")).stderr).toContain("select another pair with --pair b");
     expect(await command("reload", "--pair", "b")).toMatchObject({ exitCode: 0, stderr: "" });
-    await b.process.logged(/POST \/-\/reload/, WITHIN_MILLIS, 0);
+    await eventually(() => expect(b.log).toMatch(/POST \/-\/reload/), WITHIN_MILLIS);
     expect((await command("yield", "--pair", "c")).stderr).toContain("@c.sock cannot be reached");
   });
 
@@ -158,7 +158,10 @@ describeWith("two pairs with one file, in operator mode", ["isthmus", "2.15"], (
     };
     const from = b.log.length;
     await b.reload(() => configOf("east/1", FIRST, { b: [billing, app] }, denying));
-    await b.process.logged(new RegExp(`connection created for account "${billing}"`), WITHIN_MILLIS, from);
+    await eventually(
+      () => expect(b.log.slice(from)).toMatch(new RegExp(`connection created for account "${billing}"`)),
+      WITHIN_MILLIS,
+    );
     await reports("b", "import between pairs", false);
   });
 

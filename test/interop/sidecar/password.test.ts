@@ -7,6 +7,7 @@ import { YIELD } from "../../lab/scenarios/pair/steps.ts";
 import { expectKept, usePair } from "../../lab/scenarios/pair/suite.ts";
 import { withLogin, withUsers } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -25,7 +26,7 @@ describeWith("a pair with a new login", ["2.15"], () => {
         // The password follows later, to see that its file is read again.
         await Bun.write(password_file, "not known yet");
         await standby.reload(renewed);
-        await standby.process.logged(/Authorization Violation/);
+        await eventually(() => expect(standby.log).toMatch(/Authorization Violation/));
         await Bun.write(password_file, "new-password\n");
         await pair().settled();
         expect(await active.reload(renewed)).toContain("Reloaded");

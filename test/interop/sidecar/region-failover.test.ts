@@ -7,7 +7,7 @@ import { connect, type NatsConnection } from "@nats-io/transport-node";
 import { blocksOf, readPage, Stage, sectionOf, whyNoPages } from "../../lab/page.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNo } from "../../lab/skip.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { Publisher, storedIn, Worker } from "./orders-application.ts";
 
 setDefaultTimeout(480_000);
@@ -208,7 +208,7 @@ describeUnless(why, "failing over to another region:", () => {
 
   test("after the failback, every acknowledged message is stored exactly once", async () => {
     await restartEast();
-    await until("both regions accept writes", async () => (await writableRegions()) === 2);
+    await eventually(async () => expect(await writableRegions()).toBe(2));
     const isFromBoth = (domains: string[]) => domains.includes("east") && domains.includes("west");
     const known = worker.received.size;
     await until(

@@ -13,6 +13,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNo } from "../../lab/skip.ts";
 import { findTool } from "../../lab/tools/find.ts";
 import { World } from "../../lab/topology/world.ts";
+import { eventually } from "../../lab/wait.ts";
 
 guardProcesses();
 
@@ -68,7 +69,10 @@ describeUnless(why, "a sidecar logs in to an account with a scoped signing key",
       );
       const remotes = [{ url: `nats-leaf://${leaf}`, credentials: `${dir}/creds/` }];
       const sidecar = await world.run("sidecar", "isthmus", { leafnodes: { remotes } });
-      await sidecar.process.logged(/Leafnode connection created for account "SHOP"/, 20_000, 0);
+      await eventually(
+        () => expect(sidecar.log).toMatch(/Leafnode connection created for account "SHOP"/),
+        20_000,
+      );
       const authenticator = credsAuthenticator(readFileSync(join(dir, "creds/SHOP.creds")));
       const client = connect({ servers: listen, authenticator });
       expect(await client.catch(String)).toMatch(/authorization/i);

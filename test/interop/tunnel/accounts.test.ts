@@ -6,7 +6,7 @@ import { commandAt } from "../../lab/monitoring/commands.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 import { whyNoTunnels, withGateway } from "./checks.ts";
 
 setDefaultTimeout(90_000);
@@ -23,7 +23,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside its nats-server"
       ...config,
       accounts: { ...(config["accounts"] as JsonObject), NEW: {} },
     }));
-    await until("the tunnel knows the account", async () => (await explain("NEW")).code === 0, 30_000);
+    await eventually(async () => expect((await explain("NEW")).code).toBe(0));
   });
 
   test("plan and reload warn once of a misspelled account", async () => {

@@ -11,6 +11,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { HOP_PORT, HostTunnel } from "../../lab/topology/host-tunnel.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
+import { eventually } from "../../lab/wait.ts";
 import { commandLine } from "../../support/command-line.ts";
 import { DECISIONS } from "./admission/decisions.ts";
 import { logIn, PlayedRegion } from "./admission/peers.ts";
@@ -64,7 +65,9 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
       dialed: allowed(plain.dialed),
     });
     // These were the tunnel's decisions only if the server listens on the loopback hop.
-    expect(server.log).toMatch(new RegExp(`Listening for gateways connections on \\S+:${HOP_PORT}`));
+    await eventually(() =>
+      expect(server.log).toMatch(new RegExp(`Listening for gateways connections on \\S+:${HOP_PORT}`)),
+    );
   });
 
   const refusals = Object.entries(REFUSALS).flatMap(([item, rows]) =>

@@ -9,7 +9,7 @@ import { consumersSkipNothing, SHORT_MAX_TIME } from "../../lab/scenarios/consum
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { whyNoTunnels } from "./checks.ts";
 
 setDefaultTimeout(180_000);
@@ -68,7 +68,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "push and pull consumers in anoth
       // Wait until the outage has been noticed. A request that is already in flight would be resent.
       await Bun.sleep(1_000);
       for (const log of logs)
-        await until("the tunnel holds messages", () => log().includes("buffering messages"), WITHIN_MILLIS);
+        await eventually(() => expect(log()).toContain("buffering messages"), WITHIN_MILLIS);
       for (let i = 0; i < 2; i++) await jetstream(east).publish("jobs", "x");
       expect(await fetchOne(1_000)).toBeUndefined();
     };

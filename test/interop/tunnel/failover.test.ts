@@ -13,7 +13,7 @@ import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { type Collector, collect, reaches, unique } from "../../lab/traffic/messages.ts";
 import { remoteHost, remoteServer, WATCHED_PER_SECOND, Watched } from "../../lab/traffic/watched.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { connectionIds, whyNoTunnels, withGateway } from "./checks.ts";
 
 setDefaultTimeout(240_000);
@@ -197,7 +197,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux() ?? whyAbsent("2.8"), "a connection
     const cables = cluster.taps().map((tap) => [tap] as const);
     const isClosed = async () => (await outbound(east, "west")) === undefined;
     await during(cut("unplug", cables), until("the connection is closed", isClosed, WITHIN_MILLIS));
-    expect(east.log).toMatch(/Gateway connection closed: Stale Connection/);
+    await eventually(() => expect(east.log).toMatch(/Gateway connection closed: Stale Connection/));
     expect(cluster.tunnels("east")[0]!.log).not.toContain("not resumed within");
   });
 

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { Authority } from "../../lab/certificates.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
-import { untilNoProblem, untilProblem } from "../../lab/monitoring/commands.ts";
+import { expectNoProblem, expectProblem } from "../../lab/monitoring/commands.ts";
 import { outbound } from "../../lab/monitoring/gatewayz.ts";
 import { freePorts, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -15,7 +15,7 @@ import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { HostTunnel } from "../../lab/topology/host-tunnel.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { until, within } from "../../lab/wait.ts";
+import { eventually, until, within } from "../../lab/wait.ts";
 import { certificateOf, logIn, type Peer, pinOf } from "./admission/peers.ts";
 import { gatewayOf, whyNoTunnels, withGateway } from "./checks.ts";
 
@@ -46,7 +46,9 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     await host.enable();
     await host.untilServing();
     expect([plain, await advertised()]).toEqual([`localhost:${host.server.ports.gateway}`, plain]);
-    await host.server.process.logged(new RegExp(`Advertise address .* is set to ${plain}`));
+    await eventually(() =>
+      expect(host.server.log).toMatch(new RegExp(`Advertise address .* is set to ${plain}`)),
+    );
   });
 
   test("lets nobody else log in on the loopback hop, also if the gateways have no login", async () => {
@@ -75,11 +77,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     const impostor = await world.run("impostor", "2.15", {
       gateway: { name: "east", listen: `${own}:7219`, tls },
     });
-    await until(
-      "the tunnel refuses the impostor",
-      () => /TLS handshake error: certificate/.test(logged()),
-      30_000,
-    );
+    await eventually(() => expect(logged()).toMatch(/TLS handshake error: certificate/));
     expect(impostor.log).not.toContain("registered");
     for (const file of [host.written, files.key_file])
       expect((await Bun.file(file).stat()).mode & 0o77).toBe(0);
@@ -130,25 +128,26 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel beside a nats-server", 
     // The tunnel would not start with this limit, which must not keep it from withdrawing the pin.
     await server.edit((config) => ({ ...config, max_control_line: 131_072 }));
     await server.restart();
-    await tunnel.process.logged(/max_control_line: the next start will refuse this/, 30_000);
+    await eventually(() => expect(tunnel.log).toMatch(/max_control_line: the next start will refuse this/));
     await server.reload(withdrawn);
-    await server.process.logged(/Reloaded server configuration/);
+    await eventually(() => expect(server.log).toMatch(/Reloaded server configuration/));
     await until("the withdrawn pin is refused", async () => !(await asked(leaves)).isAdmitted, 30_000);
-    expect((await untilProblem(tunnel, "file unusable")).reason).toContain(`${server.file}, line`);
+    const { reason } = await eventually(() => expectProblem(tunnel, "file unusable"));
+    expect(reason).toContain(`${server.file}, line`);
     await server.edit((config) => ({ ...config, max_control_line: 4_096 }));
-    await untilNoProblem([tunnel], "file unusable");
+    await eventually(() => expectNoProblem([tunnel], "file unusable"));
 
     // A nats-server does not reload its gateway's login either.
     await server.edit(withGateway({ authorization: { user: "gateway", password: "new" } }));
-    await tunnel.process.logged(/take effect when the nats-server restarts/, 30_000);
+    await eventually(() => expect(tunnel.log).toMatch(/take effect when the nats-server restarts/));
     expect((await asked(stays)).isAdmitted).toBe(true);
 
     await Bun.write(server.file, "gateway { name: ");
     server.process.signal("SIGHUP");
-    await server.process.logged(/Failed to reload/);
-    expect((await untilProblem(tunnel, "reload failed")).kind).toBe("reload failed");
+    await eventually(() => expect(server.log).toMatch(/Failed to reload/));
+    await eventually(() => expectProblem(tunnel, "reload failed"));
     const failure = `Reload failed, configuration not changed: ${server.file}:1`;
-    await until("the tunnel logs the line of the error", () => tunnel.log.includes(failure));
+    await eventually(() => expect(tunnel.log).toContain(failure));
     expect([(await asked(stays)).isAdmitted, (await asked(leaves)).isAdmitted]).toEqual([true, false]);
 
     await host.enable();

@@ -1,13 +1,13 @@
 // What a tunnel keeps about its nats-server for the time after its own exit.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
-import { untilProblem } from "../../lab/monitoring/commands.ts";
+import { expectProblem } from "../../lab/monitoring/commands.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import type { HostTunnel } from "../../lab/topology/host-tunnel.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { whyNoTunnels, withGateway } from "./checks.ts";
 
 setDefaultTimeout(120_000);
@@ -32,21 +32,21 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel that exits", () => {
     await server.edit(withGateway({ authorization: { user: "gateway", password: "the-next-password" } }));
     await tunnel.edit((config) => ({ ...config, htp: 1 }));
     await tunnel.restart();
-    await tunnel.process.logged(/last good version.*\.yaml:\d+:\d+ htp/);
-    const { reason } = await untilProblem(tunnel, "restart pending");
+    await eventually(() => expect(tunnel.log).toMatch(/last good version.*\.yaml:\d+:\d+ htp/));
+    const { reason } = await eventually(() => expectProblem(tunnel, "restart pending"));
     expect(reason).toBe("the changes to gateway.authorization in nats.conf are not in use yet");
 
     await tunnel.kill();
     await Bun.write(server.file, "gateway { name: ");
     await tunnel.start();
-    await untilProblem(tunnel, "reload failed");
+    await eventually(() => expectProblem(tunnel, "reload failed"));
     await cluster.linked(30_000);
     await allReach(await cluster.client("east"), await cluster.client("west"));
 
     await tunnel.stop();
     await server.restart();
     await tunnel.start();
-    await tunnel.process.logged(/changed +gateway\.authorization\.password/, 30_000);
+    await eventually(() => expect(tunnel.log).toMatch(/changed +gateway\.authorization\.password/));
   });
 
   test("leaves the addresses of the servers that come before its own", async () => {

@@ -5,7 +5,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
 import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
 import type { JsonObject, Kind, Member } from "../../lab/member.ts";
-import { commandAt, untilNoProblem } from "../../lab/monitoring/commands.ts";
+import { commandAt, expectNoProblem } from "../../lab/monitoring/commands.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { gatewayz, inbound, outbound } from "../../lab/monitoring/gatewayz.ts";
 import { freePorts, loopback } from "../../lab/ports.ts";
@@ -17,7 +17,7 @@ import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { underTraffic } from "../../lab/traffic/flow.ts";
 import { hasMetaLeader } from "../../lab/traffic/jetstream.ts";
 import { allReach, collect, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { connectionIds, gatewayOf, whyNoTunnels, withGateway } from "./checks.ts";
 import { WAIT_MILLIS } from "./same/deployment.ts";
 
@@ -87,8 +87,10 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
     const { outbound_gateways } = await monitor<Gatewayz>(tunnel, "gatewayz");
     const sent = Object.values(outbound_gateways!["west"]!.usage.months)[0]!;
     expect(sent.saved_bytes).toBeGreaterThan(5 * sent.wire_bytes);
-    await untilNoProblem(cluster.tunnels());
-    expect((await commandAt(tunnel, "status")).out).toMatch(/^east → west +in time/m);
+    await eventually(async () => {
+      await expectNoProblem(cluster.tunnels());
+      expect((await commandAt(tunnel, "status")).out).toMatch(/^east → west +in time/m);
+    }, 40_000);
   });
 
   test.each([
@@ -125,9 +127,9 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
     for (const name of ["south-1", "south-2"]) {
       const south = await startSouth(cluster, [first.server], name);
       await until("east-2 dials south", () => outbound(second.server, "south"), 30_000);
-      await untilNoProblem([second.tunnel], "region missing");
+      await eventually(() => expectNoProblem([second.tunnel], "region missing"), 40_000);
       await south.stop();
-      await until("the tunnel stops dialing south", async () => !(await regions()).includes("south"), 30_000);
+      await eventually(async () => expect(await regions()).not.toContain("south"));
     }
     await second.tunnel.restart();
     const { code, out } = await commandAt(second.tunnel, "status", "--all");
@@ -142,7 +144,9 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
     const changed = withGateway({ authorization: { user: "gateway", password: "the-next-password" } });
     await east.server.edit(changed);
     await east.server.restart();
-    await east.tunnel.process.logged(/Authorization Violation|Authentication Failure|wrong password/i);
+    await eventually(() =>
+      expect(east.tunnel.log).toMatch(/Authorization Violation|Authentication Failure|wrong password/i),
+    );
     await west.server.edit(changed);
     await west.server.restart();
     await cluster.linked(WAIT_MILLIS);
@@ -152,8 +156,10 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
     const top = () => ({ server_name: "twin" });
     await using cluster = new SuperCluster({ tunnels: "beside", top });
     await cluster.start();
-    const isShown = async () => (await commandAt(cluster.tunnels("east")[0]!, "status")).out;
-    await until("status shows it", async () => /does\s+not\s+stay\s+connected/.test(await isShown()), 60_000);
+    await eventually(async () => {
+      const { out } = await commandAt(cluster.tunnels("east")[0]!, "status");
+      expect(out).toMatch(/does\s+not\s+stay\s+connected/);
+    }, 60_000);
   });
 
   test("a server that no file lists takes over, and its certificate has only its name", async () => {
@@ -170,7 +176,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
     const isAnnounced = async () => JSON.stringify(await monitor(east.tunnel, "varz")).includes("localhost:");
     await until("west announces its second server", isAnnounced, WAIT_MILLIS);
     await listed.stop();
-    await until("east reaches it", async () => (await inbound(unlisted, "east")).length === 1, WAIT_MILLIS);
+    await eventually(async () => expect(await inbound(unlisted, "east")).toHaveLength(1), WAIT_MILLIS);
     // The nats-server verifies the tunnel's certificate against that name too.
     expect(east.server.log).not.toMatch(/127\.(19[2-9]|2\d\d)\S+ .*TLS gateway handshake error/);
   });
@@ -184,7 +190,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
     await cluster.linked(WAIT_MILLIS);
     const urlsAt = async (server: Member) =>
       JSON.stringify((await monitor<JsonObject>(server, "varz"))["gateway"]);
-    expect(await urlsAt(cluster.servers("east")[0]!)).toContain(":007219");
+    await eventually(async () => expect(await urlsAt(cluster.servers("east")[0]!)).toContain(":007219"));
     for (const region of ["west", "north"])
       expect(await urlsAt(cluster.servers(region)[0]!)).not.toContain('7219"');
   });
@@ -197,7 +203,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "tunnels beside their nats-server
     const [east, west] = [await cluster.client("east"), await cluster.client("west")];
     await Promise.all([reaches(east, west, WAIT_MILLIS), reaches(west, east, WAIT_MILLIS)]);
     await server.reload((config) => config);
-    await server.process.logged(/Reloaded server configuration/);
+    await eventually(() => expect(server.log).toMatch(/Reloaded server configuration/));
     await server.stop();
     const dial = () =>
       Bun.connect({ hostname: "127.0.0.1", port: server.ports.gateway, socket: { data() {} } });

@@ -2,14 +2,14 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Superclusterz } from "../../../src/monitoring/api/shapes/superclusterz.ts";
-import { commandAt, untilSuperCluster } from "../../lab/monitoring/commands.ts";
+import { commandAt, superClusterAt } from "../../lab/monitoring/commands.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import type { HostTunnel } from "../../lab/topology/host-tunnel.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { totalOf } from "../../lab/traffic/delivery.ts";
 import { underTraffic } from "../../lab/traffic/flow.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { whyNoTunnels } from "./checks.ts";
 
 setDefaultTimeout(240_000);
@@ -42,13 +42,14 @@ async function restart(host: HostTunnel): Promise<void> {
   await cluster.linked(WITHIN_MILLIS);
 }
 
-function untilAllAnswer(
-  isWanted: (superCluster: Superclusterz) => boolean = () => true,
-): Promise<Superclusterz> {
-  return untilSuperCluster(cluster.tunnels()[0]!, "all tunnels answer", (superCluster) => {
-    const servers = superCluster.regions.flatMap(({ servers }) => servers);
-    return servers.filter(({ state }) => state === "tunnel").length === 4 && isWanted(superCluster);
-  });
+async function expectAllAnswer(): Promise<Superclusterz> {
+  const view = await superClusterAt(cluster.tunnels()[0]!);
+  const states = view.regions.flatMap(({ servers }) => servers.map(({ state }) => state));
+  expect(
+    states.filter((state) => state === "tunnel"),
+    JSON.stringify(view),
+  ).toHaveLength(4);
+  return view;
 }
 
 describeUnless(whyNoTunnels() ?? whyNoLinux(), "status", () => {
@@ -64,26 +65,28 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "status", () => {
     await restartAll();
     const reloadAll = () => Promise.all(cluster.tunnels().map((tunnel) => commandAt(tunnel, "reload")));
     expect(await lostDuring(0, reloadAll)).toBe(0);
-    expect((await untilAllAnswer()).totals.lost_messages).toBe(0);
+    expect((await eventually(expectAllAnswer, 40_000)).totals.lost_messages).toBe(0);
     // A restart can close a connection whose losses nobody can count, and the line then shows no 0.
     const noCountedLoss = /^all time: (0 messages lost|([\d,]+ unconfirmed, )?unknown losses in)/m;
     expect((await commandAt(cluster.tunnels()[0]!, "status")).out).toMatch(noCountedLoss);
   });
 
   test("says that losses are unknown when a tunnel was upgraded next to its running server", async () => {
-    const before = (await untilAllAnswer()).totals;
+    const before = (await eventually(expectAllAnswer, 40_000)).totals;
     const { tunnel, server } = cluster.hosts("east")[0]!;
     const lost = await lostDuring(0, () => tunnel.restart());
     expect(lost).toBeGreaterThan(0);
-    const { totals } = await untilAllAnswer(({ losses = [] }) =>
-      losses.some(
-        ({ servers, causes, uncounted }) =>
-          servers.includes(server.name) && causes.includes("stop") && uncounted,
-      ),
-    );
+    const totals = await eventually(async () => {
+      const { losses = [], totals } = await expectAllAnswer();
+      const own = losses.filter(({ servers, uncounted }) => servers.includes(server.name) && uncounted);
+      expect(own.flatMap(({ causes }) => causes)).toContain("stop");
+      return totals;
+    }, 40_000);
     expect(totals.lost_messages! - before.lost_messages!).toBeLessThanOrEqual(lost);
-    const { out } = await commandAt(tunnel, "status", "--all");
-    expect(out).toMatch(/^all time: .*unknown losses in \d+ incident/m);
-    expect(out.replaceAll(/\s+/g, " ")).toMatch(/unknown number.* possibly lost.*Isthmus was stopped/);
+    await eventually(async () => {
+      const { out } = await commandAt(tunnel, "status", "--all");
+      expect(out).toMatch(/^all time: .*unknown losses in \d+ incident/m);
+      expect(out.replaceAll(/\s+/g, " ")).toMatch(/unknown number.* possibly lost.*Isthmus was stopped/);
+    });
   });
 });

@@ -19,7 +19,7 @@ import {
 } from "../../lab/tools/promtool.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();
@@ -42,13 +42,14 @@ let healthy: Scrapes;
 
 /** Scrapes all tunnels until their metrics together match `wanted`, and not `unwanted`. */
 function scrape(wanted: RegExp, unwanted?: RegExp): Promise<Scrapes> {
-  const probe = async (): Promise<Scrapes | false> => {
+  return eventually(async () => {
     const tunnels = cluster.tunnels().filter(({ running }) => running);
     const texts = await Promise.all(tunnels.map(async (each) => [each.name, await metricsAt(each)] as const));
     const all = texts.map(([, text]) => text).join("");
-    return wanted.test(all) && !unwanted?.test(all) && Object.fromEntries(texts);
-  };
-  return until(`the metrics match ${wanted}`, probe, 40_000);
+    expect(all).toMatch(wanted);
+    if (unwanted !== undefined) expect(all).not.toMatch(unwanted);
+    return Object.fromEntries(texts);
+  }, 40_000);
 }
 
 /** The results of each panel, by its title. */

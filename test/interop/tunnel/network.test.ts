@@ -11,6 +11,7 @@ import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import type { Sites } from "../../lab/topology/wan-world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
+import { eventually } from "../../lab/wait.ts";
 import { Wan, whyNoWan } from "../../lab/wan/wan.ts";
 import { connectionIds } from "./checks.ts";
 
@@ -50,7 +51,10 @@ describeUnless(missing, "tunnels on a packet network", () => {
     stack.defer(() => void repair());
     // This is more than a send buffer holds, so a gateway would close the connection at its write deadline.
     for (let i = 0; i < 50; i++) east.publish("bulk", new Uint8Array(100_000));
-    await cluster.tunnels("east")[0]!.process.logged(/failed over to .* does not answer, but/, 60_000);
+    await eventually(
+      () => expect(cluster.tunnels("east")[0]!.log).toMatch(/failed over to .* does not answer, but/),
+      60_000,
+    );
     await flow.flows(10, 30_000);
     expect(await flow.stop()).toMatchObject({ duplicated: 0, reordered: 0 });
     expect(await connectionIds(cluster.servers("east"))).toEqual(ids);

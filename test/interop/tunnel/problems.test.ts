@@ -6,14 +6,14 @@ import type { RegionProblem } from "../../../src/monitoring/api/shapes/statusz.t
 import { findingsOf } from "../../../src/monitoring/api/status.ts";
 import { whyNoCertificates } from "../../lab/certificates.ts";
 import { type JsonObject, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
-import { commandAt, untilNoProblem, untilProblem, untilStatus } from "../../lab/monitoring/commands.ts";
+import { commandAt, expectNoProblem, expectProblem, statusAt } from "../../lab/monitoring/commands.ts";
 import { metricsAt } from "../../lab/monitoring/endpoints.ts";
 import { freePort, freePorts, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { firedAlerts, isLossAlert, PROMTOOL, type Scrapes } from "../../lab/tools/promtool.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();
@@ -28,20 +28,17 @@ const scrapes = new Map<string, Scrapes>();
 
 /** Waits until the tunnels have this problem and no other. */
 async function scrape(situation: string, members: readonly Member[], kind?: string): Promise<void> {
-  const probe = async (): Promise<Scrapes> => {
+  const texts = await eventually(async () => {
     const texts = await Promise.all(members.map(async (each) => [each.name, await metricsAt(each)] as const));
     const kinds = texts.flatMap(([, text]) => [...text.matchAll(/^isthmus_problems.*kind="(.*?)"/gm)]);
     expect([...new Set(kinds.map(([, name]) => name))]).toEqual(kind === undefined ? [] : [kind]);
-    return Object.fromEntries(texts);
-  };
-  scrapes.set(situation, await until(`the metrics show: ${situation}`, probe, WAIT_MILLIS));
+    return texts;
+  }, WAIT_MILLIS);
+  scrapes.set(situation, Object.fromEntries(texts));
 }
 
-/** Waits until the tunnel lists a problem with these fields. */
-function lists(member: Member, fields: Partial<RegionProblem>): Promise<unknown> {
-  return untilStatus(member, JSON.stringify(fields), (status) =>
-    findingsOf(status).some((each) => Bun.deepMatch(fields, each)),
-  );
+async function expectListed(member: Member, fields: Partial<RegionProblem>): Promise<void> {
+  expect(findingsOf(await statusAt(member))).toContainEqual(expect.objectContaining(fields));
 }
 
 function gatewayOf({ config }: Member): JsonObject {
@@ -62,18 +59,21 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "prob
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
   test("a healthy super-cluster has none, also at an idle tunnel", async () => {
-    const all = await Promise.all(
-      east.map((each) => untilStatus(each, "west answers", (now) => now.regions[1]!.link !== "down")),
-    );
-    const idle = east[all.findIndex(({ regions }) => regions[1]!.link === "idle")]!;
+    const idle = await eventually(async () => {
+      const links = await Promise.all(east.map(async (each) => (await statusAt(each)).regions[1]!.link));
+      expect(links).not.toContain("down");
+      expect(links).toContain("idle");
+      return east[links.indexOf("idle")]!;
+    });
     // The tunnels of a region learn of each other one by one.
-    const healthy = async (): Promise<boolean> => {
+    await eventually(async () => {
       const { code, out } = await commandAt(idle, "status");
       expect(out).toContain("east: tunnels: gw-1.east, gw-2.east, gw-3.east");
-      return code === 0;
-    };
-    await until("status finds no problem", healthy, WAIT_MILLIS);
-    expect((await commandAt(idle, "status", "--server", idle.name)).out).toContain("used by no nats-server");
+      expect(code, out).toBe(0);
+      expect((await commandAt(idle, "status", "--server", idle.name)).out).toContain(
+        "used by no nats-server",
+      );
+    }, WAIT_MILLIS);
     expect((await commandAt(idle, "healthcheck", "--ready")).code).toBe(0);
     await scrape("healthy", cluster.tunnels());
   });
@@ -82,23 +82,29 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "prob
     const [server] = cluster.servers("west") as [Member];
     await cluster.linked();
     await server.stop();
-    const down = await untilProblem(west, "cluster down");
+    const down = await eventually(() => expectProblem(west, "cluster down"));
     expect(down).toMatchObject({ critical: true, reason: expect.stringContaining("gateway.tunnel.urls") });
-    await lists(east[0]!, { kind: "region down", about: "west", critical: true });
+    await eventually(
+      () => expectListed(east[0]!, { kind: "region down", about: "west", critical: true }),
+      40_000,
+    );
     expect((await commandAt(west, "healthcheck", "--ready", "--timeout", "0.5")).code).toBe(1);
     await scrape("cluster down", [west], "cluster down");
     await server.start();
-    await untilNoProblem([west], "cluster down");
+    await eventually(() => expectNoProblem([west], "cluster down"), 40_000);
   });
 
   test("a login that the other region refuses is named", async () => {
     const { authorization } = gatewayOf(west);
     await cluster.linked();
     await west.reload(withGateway({ authorization: { user: "gateway", password: "another" } }));
-    await lists(east[0]!, { kind: "region down", code: "Authentication Failure" });
+    await eventually(
+      () => expectListed(east[0]!, { kind: "region down", code: "Authentication Failure" }),
+      40_000,
+    );
     await west.reload(withGateway({ authorization }));
     await cluster.linked();
-    await untilNoProblem([west, ...east], "region down");
+    await eventually(() => expectNoProblem([west, ...east], "region down"), 40_000);
   });
 
   test("a region without an entry is listed until it has one", async () => {
@@ -113,17 +119,15 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoCertificates(), "prob
       gateways,
     };
     await cluster.world.run("north-1", "2.15", { gateway }, ports);
-    expect(await untilProblem(west, "region without entry")).toMatchObject({ about: "north" });
+    await eventually(() => expectListed(west, { kind: "region without entry", about: "north" }));
     await scrape("unlisted", [west], "region without entry");
     const entry = { name: "north", urls: [`nats://${loopback(ports.gateway)}`], tunnel_port: freePort() };
     await west.reload(withGateway({ gateways: [...(gatewayOf(west)["gateways"] as JsonObject[]), entry] }));
-    await untilStatus(
-      west,
-      "north is up",
-      ({ regions, problems }) =>
-        regions.some(({ name, link }) => name === "north" && link === "up") &&
-        problems.every(({ region, about }) => region !== "west" || about !== "north"),
-    );
+    await eventually(async () => {
+      const { regions, problems } = await statusAt(west);
+      expect(regions).toContainEqual(expect.objectContaining({ name: "north", link: "up" }));
+      expect(problems.filter(({ region, about }) => region === "west" && about === "north")).toEqual([]);
+    });
   });
 
   describeUnless(PROMTOOL === undefined ? "promtool is missing" : undefined, "in Prometheus", () => {

@@ -8,7 +8,7 @@ import { outbound } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { gatewayOf, reloaded, whyNoTunnels, withEntry, withGateway } from "./checks.ts";
 
 setDefaultTimeout(90_000);
@@ -41,10 +41,7 @@ describeUnless(whyNoTunnels(), "a tunnel names the key", () => {
   /** Returns a function that waits for a line that is logged from now on. */
   function logs(member: Member): (line: RegExp) => Promise<unknown> {
     const log = member.logFromNow();
-    return (line) =>
-      until(`${member.name} logs ${line}`, () => line.test(log()), 20_000).catch((error: Error) => {
-        throw new Error(`${error.message}\n${log()}`);
-      });
+    return (line) => eventually(() => expect(log()).toMatch(line), 20_000);
   }
 
   test("if a nats-server dials the port of another region", async () => {
@@ -56,7 +53,11 @@ describeUnless(whyNoTunnels(), "a tunnel names the key", () => {
 
   test("if a nats-server of another region dials a tunnel_port", async () => {
     await withServer({ name: "north" }, (server) =>
-      server.process.logged(/gateway\.gateways\[west\]\.tunnel_port is for .*east.*gateway\.listen/, 20_000),
+      eventually(
+        () =>
+          expect(server.log).toMatch(/gateway\.gateways\[west\]\.tunnel_port is for .*east.*gateway\.listen/),
+        20_000,
+      ),
     );
   });
 
@@ -64,7 +65,7 @@ describeUnless(whyNoTunnels(), "a tunnel names the key", () => {
     const logged = logs(first);
     await withServer({ authorization: { user: "gateway", password: "mistyped" } }, async (server) => {
       await logged(/wrong user or password; see gateway\.authorization/);
-      await server.process.logged(/Authorization Violation/, 20_000);
+      await eventually(() => expect(server.log).toMatch(/Authorization Violation/), 20_000);
     });
     expect(first.log).not.toContain("mistyped");
   });
@@ -98,7 +99,7 @@ describeUnless(whyNoTunnels(), "a tunnel names the key", () => {
     await reloaded(far, withGateway({ tunnel: { urls, system_account: "SYS" } }), () =>
       withServer({}, async (server) => {
         await logged(/Authorization Violation \(see gateway\.authorization and gateway\.tunnel\.urls\)/);
-        await server.process.logged(/Authorization Violation/, 20_000);
+        await eventually(() => expect(server.log).toMatch(/Authorization Violation/), 20_000);
       }),
     );
   });
@@ -124,7 +125,9 @@ describeUnless(whyNoTunnels(), "a tunnel names the key", () => {
       await withServer({ gateways: [{ name: "west", urls: [urlAt(1), urlAt(2)] }] }, async (server) => {
         expect(await until("it connects", () => outbound(server, "west"))).toMatchObject({ ip: "127.0.0.2" });
         // It has lost no second at the first tunnel.
-        expect(server.log.match(/Creating outbound gateway connection/g)?.length).toBe(1);
+        await eventually(() =>
+          expect(server.log.match(/Creating outbound gateway connection/g)?.length).toBe(1),
+        );
       });
     });
     await logged(/Connected to gateway "west"/);

@@ -17,7 +17,7 @@ import {
   reaches,
   serve,
 } from "../../lab/traffic/messages.ts";
-import { rejectionOf } from "../../lab/wait.ts";
+import { eventually, rejectionOf } from "../../lab/wait.ts";
 import { connectionIds, gatewayOf, reloaded, whyNoTunnels, withEntry, withGateway } from "./checks.ts";
 
 setDefaultTimeout(90_000);
@@ -56,7 +56,7 @@ describeUnless(whyNoTunnels(), "a running tunnel", () => {
   test("refuses a region without an entry, and adds it by a reload that closes no connection", async () => {
     const north = cluster.servers("north")[0]!;
     await north.start();
-    await north.process.logged(/"north" has no entry in gateway\.gateways/, 20_000);
+    await eventually(() => expect(north.log).toMatch(/"north" has no entry in gateway\.gateways/), 20_000);
     // West has gossiped about north since the start.
     expect(server.log).not.toContain('"north"');
     const [east, west] = await ends("west");

@@ -10,7 +10,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { gatewayOf, whyNoTunnels } from "./checks.ts";
 
 setDefaultTimeout(120_000);
@@ -72,9 +72,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a nats-server behind its tunnel"
     ] as const) {
       expect(names.length).toBeGreaterThan(10);
       // Round trips appear only after the first PONG.
-      const haveAppeared = async () => (await missingAt(member, names)).length === 0;
-      await until("all are shown", haveAppeared, 30_000).catch(() => {});
-      expect(await missingAt(member, names)).toEqual([]);
+      await eventually(async () => expect(await missingAt(member, names)).toEqual([]));
     }
     const { config_digest } = await monitor<{ config_digest: string }>(server, "varz");
     const { stdout, stderr } = Bun.spawnSync([...commandFor(server.kind), "-t", "-c", written]);
@@ -101,7 +99,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a nats-server behind its tunnel"
     const offered = () => expiryOf(`${written}.server.crt`);
     // A renewal that the tunnel refuses must not silence an alert about the certificate in use.
     const past = renew(-1);
-    await tunnel.process.logged(/expired.*the previous certificate stays in use/, 30_000);
+    await eventually(() => expect(tunnel.log).toMatch(/expired.*the previous certificate stays in use/));
     expect(offered()).toBe(plain);
     // The server loads a date that has passed, and is not reloaded after the next renewal.
     await tunnel.restart();
@@ -115,6 +113,6 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a nats-server behind its tunnel"
 
     await server.reload((config) => config);
     // A nats-server updates /varz only after it has logged the reload.
-    await until("the server shows the new expiry", async () => (await shownExpiry(server)) === future);
+    await eventually(async () => expect(await shownExpiry(server)).toBe(future));
   });
 });

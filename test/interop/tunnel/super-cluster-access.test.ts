@@ -5,13 +5,13 @@ import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { zstdCompressSync, zstdDecompressSync } from "node:zlib";
 import type { JsonObject, Member } from "../../lab/member.ts";
-import { commandAt, untilSuperCluster } from "../../lab/monitoring/commands.ts";
+import { commandAt, superClusterAt } from "../../lab/monitoring/commands.ts";
 import { freePort, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 import { whyNoTunnels, withEntry, withGateway } from "./checks.ts";
 
 setDefaultTimeout(90_000);
@@ -80,11 +80,10 @@ describeUnless(whyNoTunnels(), "a request to a tunnel", () => {
     await other.linked();
     const [tunnel] = other.tunnels("east");
     expect(await ask("west", { topic: "status" }, "wrong", tunnel!.ports.gateway)).toMatch(/^-ERR/);
-    await untilSuperCluster(
-      tunnel!,
-      "west answers",
-      ({ regions }) => regions[1]!.servers[0]?.state === "tunnel",
-    );
+    await eventually(async () => {
+      const { regions } = await superClusterAt(tunnel!);
+      expect(regions[1]!.servers[0]).toMatchObject({ state: "tunnel" });
+    });
   });
 
   test("takes no region's password to an address that another region has announced for it", async () => {
@@ -138,9 +137,10 @@ describeUnless(whyNoTunnels(), "a request to a tunnel", () => {
   test("learns no text about files", async () => {
     const { config } = east;
     await east.reload(withGateway({ secret_key: 1 }));
-    await untilSuperCluster(east, "reload failed", ({ problems }) =>
-      problems.some(({ kind }) => kind === "reload failed"),
-    );
+    await eventually(async () => {
+      const { problems } = await superClusterAt(east);
+      expect(problems.map(({ kind }) => kind)).toContain("reload failed");
+    });
     const response = await ask("west", { topic: "status" });
     expect(response).toContain("reload failed");
     expect(response).not.toMatch(/secret_key|\.yaml|\/tmp/);
@@ -186,11 +186,12 @@ describeUnless(whyNoTunnels(), "a request to a tunnel", () => {
     const host = cluster.hosts("east")[0]!;
     await host.server.edit(withEntry("north", { name: "south", urls: [`nats://${loopback(port)}`] }));
     await host.enable();
-    const southIs = (state: string) =>
-      untilSuperCluster(east, `south ${state}`, ({ regions }) => {
-        return regions.find(({ name }) => name === "south")?.servers[0]?.state === state;
-      });
-    expect((await southIs("tunnel")).totals.lost_messages).toBeLessThan(1e9);
+    const expectSouth = async (state: string) => {
+      const view = await superClusterAt(east);
+      expect(view.regions.find(({ name }) => name === "south")?.servers[0]).toMatchObject({ state });
+      return view;
+    };
+    expect((await eventually(() => expectSouth("tunnel"))).totals.lost_messages).toBeLessThan(1e9);
     const { out } = await commandAt(east, "status", "--all");
     expect(out).toContain("owned");
     expect([out.includes("\x1b"), out.includes("\x07"), /^no problems/m.test(out)]).toEqual([
@@ -199,11 +200,11 @@ describeUnless(whyNoTunnels(), "a request to a tunnel", () => {
       false,
     ]);
     responses.shift();
-    await southIs("missing");
+    await eventually(() => expectSouth("missing"), 40_000);
     responses.shift();
     await Bun.sleep(2_000);
-    const isUnreadable = async () =>
-      JSON.stringify(await southIs("missing")).includes("its response cannot be read");
-    await until("the response of south cannot be read", isUnreadable);
+    await eventually(async () =>
+      expect(JSON.stringify(await expectSouth("missing"))).toContain("its response cannot be read"),
+    );
   });
 });

@@ -4,14 +4,14 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { connect, createServer } from "node:net";
 import type { RegionProblem } from "../../../src/monitoring/api/shapes/statusz.ts";
-import type { Superclusterz } from "../../../src/monitoring/api/shapes/superclusterz.ts";
 import type { JsonObject } from "../../lab/member.ts";
-import { untilSuperCluster } from "../../lab/monitoring/commands.ts";
+import { superClusterAt } from "../../lab/monitoring/commands.ts";
 import { freePort, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { SuperCluster, type SuperClusterLayout } from "../../lab/topology/super-cluster.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
+import { eventually } from "../../lab/wait.ts";
 import { whyNoTunnels, withEntry, withGateway } from "./checks.ts";
 
 setDefaultTimeout(90_000);
@@ -22,18 +22,21 @@ function clusterOf(layout: SuperClusterLayout = {}): SuperCluster {
   return new SuperCluster({ servers: (region) => (region === "east" ? 3 : 1), tunnels: "beside", ...layout });
 }
 
-/** Returns the reasons of all notices that were shown meanwhile. */
-async function untilAllAnswer(cluster: SuperCluster): Promise<string[]> {
+/** Starts the servers, and waits until all answer. Returns the reasons of the notices shown meanwhile. */
+async function startAll(cluster: SuperCluster): Promise<string[]> {
   await cluster.start();
   await cluster.linked();
   const reasons = new Set<string>();
-  const isWhole = ({ regions, problems, notices }: Superclusterz): boolean => {
-    for (const { reason } of notices ?? []) reasons.add(reason);
-    const servers = regions.flatMap((region) => region.servers.map(({ name, state }) => `${name} ${state}`));
-    const all = "east-1 tunnel,east-2 tunnel,east-3 tunnel,west-1 tunnel";
-    return servers.sort().join() === all && problems.length === 0 && notices === undefined;
-  };
-  for (const tunnel of cluster.tunnels()) await untilSuperCluster(tunnel, "all answer", isWhole);
+  for (const tunnel of cluster.tunnels())
+    await eventually(async () => {
+      const { regions, problems, notices } = await superClusterAt(tunnel);
+      for (const { reason } of notices ?? []) reasons.add(reason);
+      const servers = regions.flatMap((region) =>
+        region.servers.map(({ name, state }) => `${name} ${state}`),
+      );
+      expect(servers.sort()).toEqual(["east-1 tunnel", "east-2 tunnel", "east-3 tunnel", "west-1 tunnel"]);
+      expect([problems, notices]).toEqual([[], undefined]);
+    }, 40_000);
   return [...reasons];
 }
 
@@ -54,13 +57,13 @@ describeUnless(whyNoTunnels(), "the view of the super-cluster", () => {
     using _ = { [Symbol.dispose]: () => void balancer.close() };
     for (const server of servers) await server.edit(withGateway({ advertise: loopback(port) }));
     await cluster.servers("west")[0]!.edit(withEntry("east", { urls: [`nats://${login}${loopback(port)}`] }));
-    expect((await untilAllAnswer(cluster)).join()).not.toContain("no password");
+    expect((await startAll(cluster)).join()).not.toContain("no password");
   });
 
   test("has the servers of a region that cannot reach each other's gateway ports", async () => {
     await using cluster = clusterOf({ isTapped: true });
     for (const tap of cluster.taps("east")) tap.sever("east");
-    await untilAllAnswer(cluster);
+    await startAll(cluster);
   });
 
   test("does not call a neighbor missing because its certificate lacks its IP address", async () => {
@@ -69,16 +72,19 @@ describeUnless(whyNoTunnels(), "the view of the super-cluster", () => {
     const tls = cluster.authority!.tls("named", { names: "DNS:east-2.test" });
     await neighbor!.server.edit(withGateway({ tls }));
     await Promise.all([asker!.enable(), neighbor!.server.start()]);
-    const { regions, problems } = await untilSuperCluster(asker!.tunnel, "a notice", ({ notices = [] }) =>
-      notices.some(({ kind, reason }) => kind === "server not asked" && reason.includes("certificate")),
-    );
+    const notice = { kind: "server not asked", reason: expect.stringContaining("certificate") };
+    const { regions, problems } = await eventually(async () => {
+      const view = await superClusterAt(asker!.tunnel);
+      expect(view.notices).toContainEqual(expect.objectContaining(notice));
+      return view;
+    }, 40_000);
     expect(regions[0]!.servers.map(({ state }) => state)).not.toContain("missing");
     expect(problems.filter(({ region, kind }) => region === "east" && kind === "server missing")).toEqual([]);
   });
 
   test("shows a cluster that is split, though all gateways are connected", async () => {
     await using cluster = clusterOf();
-    await untilAllAnswer(cluster);
+    await startAll(cluster);
     const [apart] = cluster.hosts("east");
     const alone = ({ cluster: block, ...config }: JsonObject): JsonObject => ({
       ...config,
@@ -89,10 +95,10 @@ describeUnless(whyNoTunnels(), "the view of the super-cluster", () => {
     // The servers report their routes one by one, so the first finding may name fewer of them.
     const isSplit = ({ kind, reason }: RegionProblem): boolean =>
       kind === "cluster partitioned" && reason.includes("east-1 has no route to east-2, east-3");
-    const { problems } = await untilSuperCluster(cluster.tunnels("west")[0]!, "split", (now) =>
-      now.problems.some(isSplit),
-    );
-    expect(problems.find(isSplit)).toMatchObject({ region: "east", hop: "routes", critical: true });
+    await eventually(async () => {
+      const { problems } = await superClusterAt(cluster.tunnels("west")[0]!);
+      expect(problems.find(isSplit)).toMatchObject({ region: "east", hop: "routes", critical: true });
+    }, 40_000);
   });
 
   test("does not take the restart of a server without a tunnel for a split", async () => {
@@ -101,38 +107,40 @@ describeUnless(whyNoTunnels(), "the view of the super-cluster", () => {
     await Promise.all([...servers.map((server) => server.start()), cluster.hosts("west")[0]!.enable()]);
     await cluster.linked();
     const kinds = new Set<string>();
-    const untilState = (state: string) =>
-      untilSuperCluster(cluster.tunnels("west")[0]!, `east-3 ${state}`, ({ regions, problems }) => {
-        for (const { kind } of problems) kinds.add(kind);
-        return regions[1]!.servers.some((each) => each.name === "east-3" && each.state === state);
-      });
-    await untilState("no tunnel");
+    const expectState = async (state: string) => {
+      const { regions, problems } = await superClusterAt(cluster.tunnels("west")[0]!);
+      for (const { kind } of problems) kinds.add(kind);
+      expect(regions[1]!.servers).toContainEqual(expect.objectContaining({ name: "east-3", state }));
+    };
+    await eventually(() => expectState("no tunnel"), 40_000);
     await servers[2]!.stop();
-    await untilState("missing");
+    await eventually(() => expectState("missing"), 40_000);
     await servers[2]!.start();
-    await untilState("no tunnel");
+    await eventually(() => expectState("no tunnel"), 40_000);
     expect([...kinds]).not.toContain("cluster partitioned");
   });
 
   test("shows a server that has lost an account", async () => {
     await using cluster = clusterOf();
-    await untilAllAnswer(cluster);
+    await startAll(cluster);
     const [server] = cluster.servers("east");
     const { config } = server!;
     const { APP: _app, ...accounts } = config["accounts"] as JsonObject;
     await server!.reload(() => ({ ...config, accounts }));
     const [far] = cluster.tunnels("west");
-    const { problems } = await untilSuperCluster(far!, "accounts differ", (now) =>
-      now.problems.some(({ kind }) => kind === "accounts differ"),
-    );
+    const problems = await eventually(async () => {
+      const { problems } = await superClusterAt(far!);
+      expect(problems.map(({ kind }) => kind)).toContain("accounts differ");
+      return problems;
+    }, 40_000);
     expect(problems).toMatchObject([{ kind: "accounts differ", region: "east", hop: "local server" }]);
     await server!.reload(() => config);
-    await untilSuperCluster(far!, "no problem", (now) => now.problems.length === 0);
+    await eventually(async () => expect((await superClusterAt(far!)).problems).toEqual([]), 40_000);
   });
 
   test("max_rate limits all tunnels of a region together", async () => {
     await using cluster = clusterOf({ gateway: { link: { max_rate: 1_000_000, compression: "off" } } });
-    await untilAllAnswer(cluster);
+    await startAll(cluster);
     const senders = await Promise.all([0, 1, 2].map((index) => cluster.client("east", { index })));
     const receiver = await cluster.client("west");
     const received = await collect(receiver, "bulk");

@@ -7,7 +7,7 @@ import type { NatsConnection } from "@nats-io/transport-node";
 import type { Superclusterz } from "../../../src/monitoring/api/shapes/superclusterz.ts";
 import type { Trafficz } from "../../../src/monitoring/api/shapes/trafficz.ts";
 import type { Member } from "../../lab/member.ts";
-import { commandAt, untilSuperCluster } from "../../lab/monitoring/commands.ts";
+import { commandAt, superClusterAt } from "../../lab/monitoring/commands.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { seededBytes } from "../../lab/seed.ts";
@@ -15,7 +15,7 @@ import { describeUnless } from "../../lab/skip.ts";
 import type { HostTunnel } from "../../lab/topology/host-tunnel.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { connectionIds, whyNoTunnels, withEntry } from "./checks.ts";
 
 setDefaultTimeout(120_000);
@@ -33,15 +33,18 @@ const statesOf = ({ regions }: Superclusterz): string =>
 const WHOLE =
   "east-1 tunnel, east-2 tunnel, east-3 no tunnel, west-1 tunnel, west-2 tunnel, west-3 no tunnel";
 
+async function expectStates(tunnel: Member, states: string): Promise<Superclusterz> {
+  const view = await superClusterAt(tunnel);
+  expect(statesOf(view)).toContain(states);
+  return view;
+}
+
 /** If a connection happened to end at a tunnel that was killed, its failover is shown for a minute. */
-function untilWhole(tunnel: Member): Promise<Superclusterz> {
-  return untilSuperCluster(
-    tunnel,
-    "all answer",
-    (superCluster) =>
-      statesOf(superCluster) === WHOLE &&
-      superCluster.problems.every(({ kind }) => kind === "recent failover"),
-  );
+async function expectWhole(tunnel: Member): Promise<Superclusterz> {
+  const view = await superClusterAt(tunnel);
+  expect(statesOf(view)).toBe(WHOLE);
+  expect(view.problems.filter(({ kind }) => kind !== "recent failover")).toEqual([]);
+  return view;
 }
 
 /** Half of each body compresses. */
@@ -72,46 +75,52 @@ describeUnless(whyNoTunnels(), "the view of the super-cluster", () => {
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
   test("each tunnel shows all servers, also those without a tunnel", async () => {
-    for (const tunnel of tunnels) {
-      await untilWhole(tunnel);
-      await untilSuperCluster(
-        tunnel,
-        "both links are in time",
-        ({ links }) => links.map(({ state }) => state).join() === "in time,in time",
-      );
-    }
-    const { out, code } = await commandAt(hosts.west2.tunnel, "status");
-    expect([code, out]).toEqual([0, expect.stringMatching(/^no problems in 2 regions and 6 servers/)]);
-    expect(out).toContain("east: tunnels: east-1, east-2; no tunnel: east-3");
-    const one = await commandAt(hosts.west2.tunnel, "status", "--server", "east-1");
-    expect(one.out).toMatch(/^east-1 in east .*nats-server 2\.15.*\nwest +west-\d +in time/s);
+    for (const tunnel of tunnels)
+      await eventually(async () => {
+        const { links } = await expectWhole(tunnel);
+        expect(links.map(({ state }) => state)).toEqual(["in time", "in time"]);
+      }, 40_000);
+    await eventually(async () => {
+      const { out, code } = await commandAt(hosts.west2.tunnel, "status");
+      expect([code, out]).toEqual([0, expect.stringMatching(/^no problems in 2 regions and 6 servers/)]);
+      expect(out).toContain("east: tunnels: east-1, east-2; no tunnel: east-3");
+      const one = await commandAt(hosts.west2.tunnel, "status", "--server", "east-1");
+      expect(one.out).toMatch(/^east-1 in east .*nats-server 2\.15.*\nwest +west-\d +in time/s);
+    });
     expect((await commandAt(hosts.west2.tunnel, "status", "--server", "nobody")).err).toContain('"nobody"');
   });
 
   test("traffic has each flow once, from whichever server it comes", async () => {
     for (const index of [0, 1, 2]) await send(await cluster.client("east", { index }), "orders.new", 200);
     for (const tunnel of tunnels) {
-      const { rows, links } = await monitor<Trafficz>(tunnel, "superclusterz/traffic?account=APP&price=1000");
-      const orders = rows.filter(({ pattern }) => pattern === "orders.new");
-      expect(orders).toMatchObject([{ from: "east", region: "west", messages: 600, bytes: 6_000_000 }]);
-      const link = links.find(({ from }) => from === "east")!;
-      expect((link.wire_bytes! + link.compression_saved_bytes!) / 6_000_000).toBeCloseTo(1, 1);
-      expect(link.cost!).toBeCloseTo(link.wire_bytes! / 1e6);
+      await eventually(async () => {
+        const { rows, links } = await monitor<Trafficz>(
+          tunnel,
+          "superclusterz/traffic?account=APP&price=1000",
+        );
+        const orders = rows.filter(({ pattern }) => pattern === "orders.new");
+        expect(orders).toMatchObject([{ from: "east", region: "west", messages: 600, bytes: 6_000_000 }]);
+        const link = links.find(({ from }) => from === "east")!;
+        expect((link.wire_bytes! + link.compression_saved_bytes!) / 6_000_000).toBeCloseTo(1, 1);
+        expect(link.cost!).toBeCloseTo(link.wire_bytes! / 1e6);
+      });
     }
-    const { out } = await commandAt(hosts.west1.tunnel, "traffic", "--server", "east-2");
-    expect(out).toMatch(/east → west +APP +orders\.new +sent +200 /);
+    await eventually(async () => {
+      const { out } = await commandAt(hosts.west1.tunnel, "traffic", "--server", "east-2");
+      expect(out).toMatch(/east → west +APP +orders\.new +sent +200 /);
+    });
   });
 
   test("the totals are those of the link, also after a restart of all tunnels and a crash", async () => {
     await send(await cluster.client("east"), "orders.new", 2_000);
     await Promise.all(tunnels.map((tunnel) => tunnel.stop()));
     await Promise.all(tunnels.map((tunnel) => tunnel.start()));
-    await untilWhole(hosts.east2.tunnel);
+    await eventually(() => expectWhole(hosts.east2.tunnel), 40_000);
     await hosts.east2.tunnel.kill();
     await hosts.east2.tunnel.start();
     await cluster.linked();
     for (const tunnel of tunnels) {
-      const { links } = await untilWhole(tunnel);
+      const { links } = await eventually(() => expectWhole(tunnel), 40_000);
       const onLink = cluster.taps("west").reduce((sum, tap) => sum + tap.bytes("forth"), 0);
       const { wire_bytes: wire, saved_bytes: saved } = links.find(({ from }) => from === "east")!.totals;
       expect(Math.abs(wire! / onLink - 1)).toBeLessThan(0.05);
@@ -129,11 +138,10 @@ describeUnless(whyNoTunnels(), "the view of the super-cluster", () => {
     expect(out).toMatch(/would stop 30 messages.*\n.*\n +to west +APP +audit\.log/);
     expect(out).toContain("the traffic of east-3");
     await commandAt(tunnel, "reload");
-    const differ = ({ kind }: { kind: string }) => kind === "rules differ";
-    const { notices } = await untilSuperCluster(tunnel, "rules differ", ({ notices = [] }) =>
-      notices.some(differ),
-    );
-    expect(notices!.find(differ)).toMatchObject({ region: "east" });
+    await eventually(async () => {
+      const { notices } = await superClusterAt(tunnel);
+      expect(notices?.find(({ kind }) => kind === "rules differ")).toMatchObject({ region: "east" });
+    }, 40_000);
     await tunnel.reload(() => config);
   });
 
@@ -142,26 +150,29 @@ describeUnless(whyNoTunnels(), "the view of the super-cluster", () => {
     const receiver = await cluster.client("west", { index: 2 });
     await collect(receiver, "lost");
     await reaches(sender, receiver);
-    const { to_server: far } = (await untilWhole(hosts.east1.tunnel)).regions[0]!.servers[0]!.deliveries![0]!;
+    const { regions } = await eventually(() => expectWhole(hosts.east1.tunnel), 40_000);
+    const far = regions[0]!.servers[0]!.deliveries![0]!.to_server;
     const victim = cluster.hosts("west").find(({ server }) => server.name === far)!;
     const frozen = victim.isEnabled ? victim.tunnel : victim.server;
     frozen.process.signal("SIGSTOP");
     for (let i = 0; i < 100; i++) sender.publish("lost", "x");
     const unconfirmed = ({ totals }: Superclusterz): number => totals.unconfirmed_messages!;
-    const isMissing = (superCluster: Superclusterz): boolean =>
-      statesOf(superCluster).includes(`${far} missing`);
-    const { problems } = await untilSuperCluster(hosts.east2.tunnel, "a missing server", isMissing);
-    expect(problems).toContainEqual(expect.objectContaining({ kind: "server silent", about: far }));
+    await eventually(async () => {
+      const { problems } = await expectStates(hosts.east2.tunnel, `${far} missing`);
+      expect(problems).toContainEqual(expect.objectContaining({ kind: "server silent", about: far }));
+    }, 40_000);
     await frozen.kill();
-    const during = await untilSuperCluster(hosts.east2.tunnel, "losses", (now) => unconfirmed(now) >= 100);
+    const during = await eventually(async () => {
+      const view = await superClusterAt(hosts.east2.tunnel);
+      expect(unconfirmed(view)).toBeGreaterThanOrEqual(100);
+      return view;
+    }, 40_000);
     await frozen.start();
 
     // The tunnel that has counted them goes, and then comes back without its state file.
     await hosts.east1.tunnel.kill();
     for (const { tunnel } of [hosts.east2, hosts.west1, hosts.west2]) {
-      const superCluster = await untilSuperCluster(tunnel, "east-1 missing", (now) =>
-        statesOf(now).includes("east-1 missing"),
-      );
+      const superCluster = await eventually(() => expectStates(tunnel, "east-1 missing"), 40_000);
       expect(unconfirmed(superCluster)).toBeGreaterThanOrEqual(unconfirmed(during));
       const east1 = superCluster.regions
         .flatMap(({ servers }) => servers)
@@ -170,11 +181,11 @@ describeUnless(whyNoTunnels(), "the view of the super-cluster", () => {
     }
     rmSync(`${hosts.east1.written}.state`, { recursive: true });
     await hosts.east1.tunnel.start();
-    const after = await untilSuperCluster(
-      hosts.east1.tunnel,
-      "all answer",
-      (superCluster) => statesOf(superCluster) === WHOLE,
-    );
+    const after = await eventually(async () => {
+      const view = await superClusterAt(hosts.east1.tunnel);
+      expect(statesOf(view)).toBe(WHOLE);
+      return view;
+    }, 40_000);
     expect(unconfirmed(after)).toBeGreaterThanOrEqual(unconfirmed(during));
   });
 });

@@ -6,10 +6,10 @@ import type { Gatewayz } from "../../../src/monitoring/api/shapes/gatewayz.ts";
 import { type JsonObject, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import {
   commandAt,
-  untilNoProblem,
-  untilProblem,
-  untilStatus,
-  untilSuperCluster,
+  expectNoProblem,
+  expectProblem,
+  statusAt,
+  superClusterAt,
 } from "../../lab/monitoring/commands.ts";
 import { countedAt, metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -17,7 +17,7 @@ import { seededBytes } from "../../lab/seed.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { collect, publishNumbers, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -74,19 +74,18 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
   test("status shows the regions, the nats-servers and the saved bytes", async () => {
-    await untilSuperCluster(
-      east,
-      "all is well",
-      ({ problems, regions }) => problems.length === 0 && regions[1]!.servers[0]!.state === "tunnel",
-    );
-    const { code, out } = await commandAt(east, "status");
-    expect(out).toStartWith("no problems in 2 regions");
-    expect(out).toMatch(/^east → west +in time .* [\d.]+ kB +\d\d % +0$/m);
-    expect((await commandAt(west, "status", "--server", "gw-1.east")).out).toContain(
-      "used by east-1, east-2",
-    );
-    expect(code).toBe(0);
-    expect(east.log).toMatch(/Tunnel for the nats-servers at \S+, \S+, with system account "SYS"/);
+    await eventually(async () => {
+      const { problems, regions } = await superClusterAt(east);
+      expect([problems, regions[1]!.servers[0]!.state]).toEqual([[], "tunnel"]);
+      const { code, out } = await commandAt(east, "status");
+      expect(out).toStartWith("no problems in 2 regions");
+      expect(out).toMatch(/^east → west +in time .* [\d.]+ kB +\d\d % +0$/m);
+      expect((await commandAt(west, "status", "--server", "gw-1.east")).out).toContain(
+        "used by east-1, east-2",
+      );
+      expect(code).toBe(0);
+      expect(east.log).toMatch(/Tunnel for the nats-servers at \S+, \S+, with system account "SYS"/);
+    });
   });
 
   test("the metrics add up the connections to a region, and both ends agree", async () => {
@@ -149,7 +148,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     expect((await commandAt(west, "plan")).out).toContain(line);
     expect((await commandAt(west, "reload")).out).toContain(line);
     const explained = async () => JSON.stringify(await monitor(east, "explainz?acc=APP&subject=private.1"));
-    await until("east knows the rule", async () => (await explained()).includes("refused-there"), 30_000);
+    await eventually(async () => expect(await explained()).toContain("refused-there"));
     expect(await closed()).toBe(closedBefore);
   });
 
@@ -163,31 +162,35 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     await reaches(senders[0]!, receiver);
     const timer = setInterval(() => senders[0]!.publish("bulk.1", seededBytes(50_000)), 20);
     try {
-      expect(await untilProblem(east, "link congested")).toMatchObject({
-        accounts: ["APP"],
-        about: "west",
-        reason: expect.stringMatching(/mostly its clients' messages; .* subjects: \["bulk.1"\]/),
-      });
-      await untilProblem(east, "link too slow");
+      await eventually(async () => {
+        expect(await expectProblem(east, "link congested")).toMatchObject({
+          accounts: ["APP"],
+          about: "west",
+          reason: expect.stringMatching(/mostly its clients' messages; .* subjects: \["bulk.1"\]/),
+        });
+      }, 40_000);
+      await eventually(() => expectProblem(east, "link too slow"), 40_000);
       const slow = { kind: "link too slow", reported: true, servers: ["gw-1.east"] };
-      await untilSuperCluster(
-        west,
-        "losses of east",
-        ({ problems, losses }) => losses !== undefined && problems.some((each) => Bun.deepMatch(slow, each)),
-      );
-      const { code, out } = await commandAt(east, "status", "--all");
-      expect(out.replaceAll("\n    ", " ")).toMatch(
-        /ago between east and west: [\d,]+ messages? of APP lost \(messages waited longer than max_age\)/,
-      );
-      expect([code, out]).toEqual([
-        1,
-        expect.stringMatching(/^notice: link congested in east for .*: APP$/m),
-      ]);
+      await eventually(async () => {
+        const { problems, losses } = await superClusterAt(west);
+        expect(losses).toBeDefined();
+        expect(problems).toContainEqual(expect.objectContaining(slow));
+      }, 40_000);
+      await eventually(async () => {
+        const { code, out } = await commandAt(east, "status", "--all");
+        expect(out.replaceAll("\n    ", " ")).toMatch(
+          /ago between east and west: [\d,]+ messages? of APP lost \(messages waited longer than max_age\)/,
+        );
+        expect([code, out]).toEqual([
+          1,
+          expect.stringMatching(/^notice: link congested in east for .*: APP$/m),
+        ]);
+      });
     } finally {
       clearInterval(timer);
       bulk.unsubscribe();
     }
-    await untilNoProblem([east], "link congested");
+    await eventually(() => expectNoProblem([east], "link congested"), 40_000);
   });
 
   test("denied messages are counted, and those for a queue group are a problem", async () => {
@@ -196,13 +199,13 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
     await publishNumbers(senders[0]!, "secret.plan", 7);
     await reaches(senders[0]!, receiver);
     for (const { unsubscribe } of subscriptions) unsubscribe();
-    expect(await untilProblem(east, "queue messages denied")).toMatchObject({
-      accounts: ["APP"],
-      about: "west",
+    await eventually(async () => {
+      const problem = await expectProblem(east, "queue messages denied");
+      expect(problem).toMatchObject({ accounts: ["APP"], about: "west" });
+      expect((await superClusterAt(east)).denied?.[0]).toMatchObject({ queue_messages: 7 });
+      const { out } = await commandAt(east, "status", "--all");
+      expect(out).toContain("denied: 7 messages of APP to west, 7 of them for queue groups");
     });
-    await untilSuperCluster(east, "all are counted", ({ denied }) => denied?.[0]?.queue_messages === 7);
-    const { out } = await commandAt(east, "status", "--all");
-    expect(out).toContain("denied: 7 messages of APP to west, 7 of them for queue groups");
     await reaches(senders[0]!, receiver);
     expect(await countedAt([east], /^isthmus_gateway_account_refused_interest_total.*"APP"/)).toBeGreaterThan(
       0,
@@ -216,18 +219,15 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
       return [accounts![0]!.messages, accounts![0]!.refused, traffic_class_drops, connection.dropped];
     };
     const [counters, figures] = [await countersOf(east), await shown()];
-    const { losses, denied } = await untilStatus(east, "any status", () => true);
+    const { losses, denied } = await statusAt(east);
     for (const server of cluster.servers("east")) await server.stop();
-    await until(
-      "all are closed",
-      async () => (await countedAt([east], /^isthmus_gateway_connections/)) === 0,
-    );
+    await eventually(async () => expect(await countedAt([east], /^isthmus_gateway_connections/)).toBe(0));
     const after = await countersOf(east);
     expect([...counters].filter(([series, value]) => !(after.get(series)! >= value))).toEqual([]);
     expect(await shown()).toEqual(figures);
-    const status = await untilStatus(east, "any status", () => true);
+    const status = await statusAt(east);
     expect(status.losses![0]!.lost_messages).toBeGreaterThanOrEqual(Math.max(1, losses![0]!.lost_messages));
     expect(status.denied).toEqual(denied!);
-    await untilNoProblem([east], "queue messages denied");
+    await eventually(() => expectNoProblem([east], "queue messages denied"), 40_000);
   });
 });

@@ -8,7 +8,7 @@ import { crowd } from "../../lab/raw/crowd.ts";
 import { connectLine } from "../../lab/raw/raw-gateway.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { whyNoTunnels, withGateway } from "./checks.ts";
 
 setDefaultTimeout(120_000);
@@ -60,7 +60,7 @@ describeUnless(why, "peers without a login", () => {
     const [established, timeWait] = ["01", "06"];
     {
       using _ = crowd(cluster.tunnels("west")[0]!.ports.gateway, 200, "");
-      await until("the tunnel has dialed for many", () => server.log.split("Processing inbound").length > 40);
+      await eventually(() => expect(server.log.split("Processing inbound").length).toBeGreaterThan(40));
     }
     await until("the tunnel has closed its sockets", () => sockets(established) < 10);
     expect(sockets(timeWait)).toBeLessThan(10);
@@ -75,7 +75,7 @@ describeUnless(why, "peers without a login", () => {
     await cluster.linked();
     const logged = tunnel!.logFromNow();
     using _ = crowd(tunnel!.ports.gateway, 600, "");
-    await until("it refuses connections", () => logged().includes("Rejecting new connections"));
+    await eventually(() => expect(logged()).toContain("Rejecting new connections"));
     await Bun.sleep(1_000);
     // The few dials for them may use the reserve, but must leave the quarter that monitoring needs.
     expect(readdirSync(`/proc/${tunnel!.process.pid}/fd`).length).toBeLessThan(descriptorsMax - 16);

@@ -1,5 +1,6 @@
 // Two regions on a packet network, with a tunnel beside each nats-server, and messages from east-1 to west.
 
+import { expect } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { Delivery } from "../../../../src/monitoring/api/shapes/delivery.ts";
 import type { RegionProblem, Statusz } from "../../../../src/monitoring/api/shapes/statusz.ts";
@@ -7,7 +8,7 @@ import { monitor } from "../../monitoring/endpoints.ts";
 import { seededBytes } from "../../seed.ts";
 import type { HostTunnel } from "../../topology/host-tunnel.ts";
 import { SuperCluster, type SuperClusterLayout } from "../../topology/super-cluster.ts";
-import { until } from "../../wait.ts";
+import { eventually } from "../../wait.ts";
 import { type Site, Wan } from "../../wan/wan.ts";
 
 const ROUND_TRIP_MILLIS = 80;
@@ -79,30 +80,12 @@ export class DeliveryScenario {
     return { delivery: delivery!, problems: problems.filter(({ reported }) => !reported) };
   }
 
-  /** Waits until the view has these parts. A problem must match one of its problems. */
-  untilShown(
-    delivery: Partial<Delivery>,
-    problem: Partial<RegionProblem>,
-    withinMillis = 40_000,
-  ): Promise<View> {
-    const isShown = (view: View): boolean =>
-      Bun.deepMatch(delivery, view.delivery) && view.problems.some((each) => Bun.deepMatch(problem, each));
-    return this.#until(JSON.stringify(problem), isShown, withinMillis);
-  }
-
-  untilCalm(withinMillis = 60_000): Promise<View> {
-    const isCalm = ({ delivery, problems }: View): boolean =>
-      delivery.state === "in time" && delivery.delay_ms !== undefined && problems.length === 0;
-    return this.#until("messages arrive in time", isCalm, withinMillis);
-  }
-
-  #until(what: string, isWanted: (view: View) => boolean, withinMillis: number): Promise<View> {
-    const probe = async (): Promise<View> => {
-      const view = await this.view();
-      if (!isWanted(view)) throw new Error(JSON.stringify(view));
-      return view;
-    };
-    return until(what, probe, withinMillis);
+  /** Waits until messages arrive in time and the tunnel has no problem, so that the next fault can begin. */
+  async untilCalm(): Promise<void> {
+    await eventually(async () => {
+      const calm = { delivery: { state: "in time", delay_ms: expect.any(Number) }, problems: [] };
+      expect(await this.view()).toMatchObject(calm);
+    }, 60_000);
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,19 +1,20 @@
 // The deployments of `bun run lab quiet`, with their traffic. Each has two regions and mutual TLS.
 
+import { expect } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { Statusz } from "../../../../src/monitoring/api/shapes/statusz.ts";
 import type { Superclusterz } from "../../../../src/monitoring/api/shapes/superclusterz.ts";
 import { findingsOf } from "../../../../src/monitoring/api/status.ts";
 import { Authority } from "../../certificates.ts";
 import type { Member } from "../../member.ts";
-import { commandAt, untilNoProblem, untilSuperCluster } from "../../monitoring/commands.ts";
+import { commandAt, expectNoProblem, superClusterAt } from "../../monitoring/commands.ts";
 import { monitor } from "../../monitoring/endpoints.ts";
 import { FACING, securedDescriptionOf, tlsBlocksOf, withGateways } from "../../topology/sidecars.ts";
 import { SuperCluster } from "../../topology/super-cluster.ts";
 import { type ClientOptions, World } from "../../topology/world.ts";
 import { Flow } from "../../traffic/flow.ts";
 import { reaches, unique } from "../../traffic/messages.ts";
-import { until } from "../../wait.ts";
+import { eventually, until } from "../../wait.ts";
 import { DeliveryScenario } from "../delivery/scenario.ts";
 import { Boxes } from "./boxes.ts";
 import type { Setup } from "./watch.ts";
@@ -75,7 +76,11 @@ async function superCluster(stack: AsyncDisposableStack): Promise<Setup> {
   const scenario = stack.use(await DeliveryScenario.up({ servers: 3, jetstream: true }));
   scenario.publish(10_000);
   const servers = scenario.cluster.tunnels();
-  const { now } = await untilSuperCluster(servers[0]!, "no problem", (each) => findingsOf(each).length === 0);
+  const { now } = await eventually(async () => {
+    const view = await superClusterAt(servers[0]!);
+    expect(findingsOf(view)).toEqual([]);
+    return view;
+  }, 40_000);
   const ask = async (server: Member) => {
     const view = await monitor<Superclusterz>(server, "superclusterz");
     const losses = (view.losses ?? []).filter(({ end }) => Date.parse(end) > Date.parse(now));
@@ -97,7 +102,7 @@ async function operated(
     world.client(cluster, { account, ...optionsOf(cluster) });
   const [east, west] = await Promise.all(clusters.map((name) => clientOf(name, "APP")));
   await reaches(east!, west!, WAIT_MILLIS);
-  await untilNoProblem(servers);
+  await eventually(() => expectNoProblem(servers), 40_000);
   // A flow ends when its client closes.
   new Flow(east!, [west!], { everyMillis: 100 }).start();
   new Flow(west!, [east!], { everyMillis: 200, kind: "requests" }).start();
