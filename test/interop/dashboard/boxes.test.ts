@@ -8,15 +8,16 @@ import { gatewayz } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import {
   describeInBrowser,
+  expectShown,
   launchBrowser,
   openPage,
   overlaps,
   tooWide,
-  untilShown,
   wireStyles,
 } from "../../lab/tools/browser.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();
@@ -56,22 +57,25 @@ describeInBrowser("the dashboard", () => {
       const boxes = world.members("east");
       const inbounds = await Promise.all(boxes.map(async (box) => (await gatewayz(box)).inbound_gateways));
       const page = await open(boxes[inbounds.findIndex((each) => each?.["west"] === undefined)]!);
-      await untilShown(page, ".tile", "Edges connected2 of 2");
-      // The other box passes on its peers once a second, so this name can arrive later than the edges.
-      await untilShown(page, ".card .member", "west1");
-      await untilShown(page, ".health.is-up", "No known problems");
-      expect(await page.locator(".card .badge").allTextContents()).toEqual(["Connected", "Connected"]);
-      expect(await wireStyles(page)).toEqual(["solid", "solid"]);
-      expect(await page.locator(".is-down, .is-oneway, .is-degraded").count()).toBe(0);
-      expect(await namesIn(page, "Servers of this region")).toEqual(["east1", "east2"]);
-      expect(await namesIn(page, "Servers of west")).toEqual(["west1"]);
+      await eventually(async () => {
+        await expectShown(page, ".tile", "Edges connected2 of 2");
+        await expectShown(page, ".card .member", "west1");
+        await expectShown(page, ".health.is-up", "No known problems");
+        expect(await page.locator(".card .badge").allTextContents()).toEqual(["Connected", "Connected"]);
+        expect(await wireStyles(page)).toEqual(["solid", "solid"]);
+        expect(await page.locator(".is-down, .is-oneway, .is-degraded").count()).toBe(0);
+        expect(await namesIn(page, "Servers of this region")).toEqual(["east1", "east2"]);
+        expect(await namesIn(page, "Servers of west")).toEqual(["west1"]);
+      });
       await page.context().close();
     });
 
     test("calls an edge without a server_name by its host", async () => {
       const page = await open(world.member("east"));
-      await untilShown(page, ".member", "127.0.0.1");
-      expect(await namesIn(page, "Connected edge servers")).toEqual(["127.0.0.1", "shop"]);
+      await eventually(async () => {
+        await expectShown(page, ".member", "127.0.0.1");
+        expect(await namesIn(page, "Connected edge servers")).toEqual(["127.0.0.1", "shop"]);
+      });
       expect(await page.locator("#app").textContent()).not.toMatch(SERVER_ID);
       await page.context().close();
     });
@@ -79,22 +83,26 @@ describeInBrowser("the dashboard", () => {
     test("names the missing edges and the missing box", async () => {
       const page = await open(world.member("east"));
       await Promise.all([world.member("shop").kill(), nameless.kill(), world.member("east", 1).kill()]);
-      await untilShown(page, ".centre .member.is-down", /^east2missing for/);
+      await eventually(() => expectShown(page, ".centre .member.is-down", /^east2missing for/), 40_000);
       // An edge server is reported only after it has been absent for 40 s.
       const missing = page.getByRole("list", { name: "Missing edge servers" });
       await missing
         .getByRole("listitem")
         .filter({ hasText: /^shopmissing for/ })
         .waitFor({ timeout: 100_000 });
-      await untilShown(page, ".tile.is-down", "Edges connected0 of 2");
-      expect((await namesIn(page, "Missing edge servers")).sort()).toEqual(["127.0.0.1", "shop"]);
-      expect((await wireStyles(page)).at(-1)).toBe("dashed");
+      await eventually(async () => {
+        await expectShown(page, ".tile.is-down", "Edges connected0 of 2");
+        expect((await namesIn(page, "Missing edge servers")).sort()).toEqual(["127.0.0.1", "shop"]);
+        expect((await wireStyles(page)).at(-1)).toBe("dashed");
+      });
       for (const width of [1_440, 390]) {
         await page.setViewportSize({ width, height: 844 });
-        expect([width, await overlaps(page), await tooWide(page)]).toEqual([width, [], []]);
+        await eventually(async () =>
+          expect([width, await overlaps(page), await tooWide(page)]).toEqual([width, [], []]),
+        );
       }
       await page.getByRole("tab", { name: "Timeline" }).click();
-      await untilShown(page, '.event[data-kind="closed"]', "127.0.0.1");
+      await eventually(() => expectShown(page, '.event[data-kind="closed"]', "127.0.0.1"));
       expect(await page.locator("#app").textContent()).not.toMatch(SERVER_ID);
     });
   });

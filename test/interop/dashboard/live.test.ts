@@ -14,7 +14,7 @@ import {
   wireStyles,
 } from "../../lab/tools/browser.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { Regions } from "./regions.ts";
 
 setDefaultTimeout(60_000);
@@ -88,7 +88,7 @@ describeInBrowser("the dashboard", () => {
       await page.goto(`${regions.url}#/links/gateway%3Avirginia`);
       const sent = page.locator(".facts > div").filter({ hasText: "Sent" }).locator("dd");
       const before = figure((await sent.textContent()) ?? "");
-      await until("it grows", async () => figure((await sent.textContent()) ?? "") > before);
+      await eventually(async () => expect(figure((await sent.textContent()) ?? "")).toBeGreaterThan(before));
       regions.quiet();
       await until("it is the endpoint's", async () => {
         const { out_msgs, out_bytes } = (await outbound(regions.isthmus, "virginia"))!;
@@ -126,9 +126,11 @@ describeInBrowser("the dashboard", () => {
       await virginia.kill();
       await card("virginia").getByText("Down").waitFor();
       await card("virginia").getByText("Dial Failed").waitFor();
-      expect(await wireStyles(page)).toEqual(["dashed", "solid", "solid"]);
-      const { outbound_gateways } = await gatewayz(regions.isthmus);
-      expect(outbound_gateways!["virginia"]).toMatchObject({ reason: "Dial Failed" });
+      await eventually(async () => {
+        expect(await wireStyles(page)).toEqual(["dashed", "solid", "solid"]);
+        const { outbound_gateways } = await gatewayz(regions.isthmus);
+        expect(outbound_gateways!["virginia"]).toMatchObject({ reason: "Dial Failed" });
+      });
       await page.getByRole("list", { name: "Problems" }).getByText("not connected to virginia").waitFor();
       await open("Timeline");
       const event = (kind: string) =>

@@ -18,7 +18,7 @@ import { descriptionOf, SMALLEST } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();
@@ -92,7 +92,9 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
     const repair = cut("sever", cables);
     const hasGap = async () => (await lossesAt(name)).some(({ no_link_ms }) => no_link_ms >= 3_000);
     await until("the link is given up", hasGap, WAIT_MILLIS);
-    expect((await isthmus("status", "--url", world.member(name).monitorUrl)).code).toBe(1);
+    await eventually(async () =>
+      expect((await isthmus("status", "--url", world.member(name).monitorUrl)).code).toBe(1),
+    );
     repair();
     await messages.flows(1, WAIT_MILLIS);
     const [{ lost }] = await Promise.all([messages.stop(), returning.stop()]);
@@ -105,13 +107,11 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
       return all.every((each) => each.length === 1 && each[0]!.end === loss.end);
     };
     await until("all servers have the record", agree, WAIT_MILLIS);
-    const hasOwnRecord = async () => {
+    await eventually(async () => {
       const ofWest = (await lossesAt("west/1")).find(({ region }) => region === "west");
       const causes = expect.arrayContaining(["disconnect", "closed"]);
       expect(ofWest).toMatchObject({ about: "east", causes });
-      return true;
-    };
-    await until("west has its own record", hasOwnRecord, WAIT_MILLIS);
+    }, WAIT_MILLIS);
     expect(loss).toMatchObject({ uncounted: true, reported: false });
     // The servers' own events in the system account are lost too, if one is sent during the cut.
     expect(loss.accounts.filter((account) => account !== "SYS")).toEqual(["APP"]);
@@ -134,14 +134,10 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
     await settled();
     expect(await monthAt(name)).toBeGreaterThanOrEqual(sent);
     const own = async (at: string) => (await lossesAt(at)).find(({ about }) => about === "")?.causes ?? [];
-    await until("the stop without a standby is recorded", async () => (await own(name)).includes("stop"));
+    await eventually(async () => expect(await own(name)).toContain("stop"));
     const [killed, successor] = [world.member(await active()), await standby()];
     await killed.kill();
-    await until(
-      "the failover is recorded",
-      async () => (await own(successor)).includes("failover"),
-      WAIT_MILLIS,
-    );
+    await eventually(async () => expect(await own(successor)).toContain("failover"), WAIT_MILLIS);
     await killed.start();
     await settled();
   });
@@ -150,11 +146,11 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
     const url = world.member(await standby()).monitorUrl;
     // West's reports take a moment to arrive, so its notice about the killed server can reach east after west
     // itself has dropped it.
-    const withoutNotice = async () => {
+    const { code, out } = await eventually(async () => {
       const result = await isthmus("status", "--all", "--url", url);
-      return !result.out.includes("notice: server down") && result;
-    };
-    const { code, out } = await until("west's notice has ended", withoutNotice, WAIT_MILLIS);
+      expect(result.out).not.toContain("notice: server down");
+      return result;
+    }, WAIT_MILLIS);
     expect([code, out]).toEqual([
       0,
       expect.stringMatching(/^no problems, as seen by .*\n.*\d+ messages lost.* in\s+the\s+last/),
@@ -197,7 +193,9 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
           /\d+ messages of APP.* s without a link.*the link was down/,
         );
         await page.setViewportSize({ width: 360, height: 740 });
-        expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360);
+        await eventually(async () =>
+          expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360),
+        );
         expect(complaints).toEqual([]);
       } finally {
         await browser.close();

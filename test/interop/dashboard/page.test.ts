@@ -17,6 +17,7 @@ import {
   tooWide,
   type Watched,
 } from "../../lab/tools/browser.ts";
+import { eventually } from "../../lab/wait.ts";
 import { dialing, MonitoredInstance } from "../../monitoring/support.ts";
 import { REFUSED_DIAL } from "../../support/dial-failure.ts";
 import { processorMillis } from "../../support/processor-time.ts";
@@ -127,7 +128,7 @@ describeInBrowser("the page", () => {
     instance.feed(instance.spoke("busy"), "LMSG a 0\r\n\r\n".repeat(100));
     const { page } = await open(instance);
     await page.getByRole("tab", { name: "Links" }).click();
-    expect(await page.locator(".link-head h3").textContent()).toBe("busy");
+    await eventually(async () => expect(await page.locator(".link-head h3").textContent()).toBe("busy"));
   });
 
   test("sorts tables on a phone too, where they have no head", async () => {
@@ -195,7 +196,9 @@ describeInBrowser("the page", () => {
     await waiting.nth(1).getByText("alarms").waitFor();
     await waiting.nth(2).getByText("4 s").waitFor();
     const dropped = page.getByRole("table", { name: "Dropped messages" }).getByRole("row").nth(1);
-    expect(await dropped.textContent()).toBe("SHOPlogswaited longer than max_age171.7 kB");
+    await eventually(async () =>
+      expect(await dropped.textContent()).toBe("SHOPlogswaited longer than max_age171.7 kB"),
+    );
     await page.getByText("1 GB, 3 GB saved, cost 0.09").first().waitFor();
   });
 
@@ -215,10 +218,12 @@ describeInBrowser("the page", () => {
     await changed(page, "gatewayz", (gatewayz: Gatewayz) => void Object.assign(gatewayz, { region }));
     await page.getByText(/Last change .* ago: it is shutting down/).waitFor();
     const rows = page.getByRole("list", { name: "Servers of this region" }).getByRole("listitem");
-    expect(await rows.allTextContents()).toEqual([
-      "home/1this server, standby, missing WEST",
-      "home/2active",
-    ]);
+    await eventually(async () =>
+      expect(await rows.allTextContents()).toEqual([
+        "home/1this server, standby, missing WEST",
+        "home/2active",
+      ]),
+    );
   });
 
   test("a suggested account that comes late does not change what is being typed", async () => {
@@ -341,8 +346,10 @@ describeInBrowser("the page", () => {
     const { page } = await open(instance);
     const card = page.locator(".card").filter({ hasText: "Our cluster" });
     await card.getByText(`${down} of 203 accounts down`).waitFor();
-    expect(await card.locator(".badge").allTextContents()).toEqual(["Degraded"]);
-    expect(await page.locator(".problems li").filter({ hasText: "account down" }).count()).toBe(1);
+    await eventually(async () => {
+      expect(await card.locator(".badge").allTextContents()).toEqual(["Degraded"]);
+      expect(await page.locator(".problems li").filter({ hasText: "account down" }).count()).toBe(1);
+    });
   });
 
   test("says in one sentence for each region whether it gets a message", async () => {
@@ -386,8 +393,10 @@ describeInBrowser("the page", () => {
     expect(await card.locator(".member").first().textContent()).toBe(`${long("shop-0")}refused for 1 s`);
     for (const width of [1_440, 1_000, 390]) {
       await page.setViewportSize({ width, height: 844 });
-      expect([width, await overlaps(page), await tooWide(page)]).toEqual([width, [], []]);
-      expect((await card.boundingBox())!.height).toBeLessThan(844);
+      await eventually(async () => {
+        expect([width, await overlaps(page), await tooWide(page)]).toEqual([width, [], []]);
+        expect((await card.boundingBox())!.height).toBeLessThan(844);
+      });
     }
     for (const colorScheme of ["light", "dark"] as const) {
       await page.emulateMedia({ colorScheme });

@@ -12,7 +12,7 @@ import { withLogin } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { clientsAt, sidecarsUp, yields } from "./sidecars.ts";
 
 setDefaultTimeout(120_000);
@@ -75,11 +75,7 @@ describeInBrowser("the dashboard", () => {
       // A server that dies before the cluster has spread its presence subscriptions counts as silent.
       await Promise.all([reaches(here!, there!), reaches(there!, here!)]);
       await world.member("frankfurt/2").kill();
-      await until(
-        "it is active again",
-        () => log().includes('"frankfurt/1" is active, no longer'),
-        WAIT_MILLIS,
-      );
+      await eventually(() => expect(log()).toContain('"frankfurt/1" is active, no longer'), WAIT_MILLIS);
       await server().reload(withLogin("T105", { user: "T105-user", password: "wrong" }));
       await server().reload((config) => ({ ...config, "s3cret-in-the-wrong-place": 1 }));
       await world.member("singapore-nats").kill();
@@ -104,7 +100,9 @@ describeInBrowser("the dashboard", () => {
 
     test("shows a cluster with one account down as degraded, and not as leaf nodes", async () => {
       await card("Our cluster").getByText("1 of 12 accounts down").waitFor();
-      expect(await card("Our cluster").locator(".badge").allTextContents()).toEqual(["Degraded"]);
+      await eventually(async () =>
+        expect(await card("Our cluster").locator(".badge").allTextContents()).toEqual(["Degraded"]),
+      );
       expect(await watched.page.getByRole("tabpanel").textContent()).not.toContain("leaf node");
     });
 
@@ -128,11 +126,15 @@ describeInBrowser("the dashboard", () => {
       await card("singapore")
         .getByText(/Reports: .*account down/)
         .waitFor();
-      expect(await card("singapore").locator(".badge").textContent()).toBe("Degraded");
+      await eventually(async () =>
+        expect(await card("singapore").locator(".badge").textContent()).toBe("Degraded"),
+      );
       const row = watched.page
         .locator(".problems li")
         .filter({ hasText: /singapore account down: 12 accounts: / });
-      expect(await row.first().textContent()).toMatch(/singapore says:\s+not connected/);
+      await eventually(async () =>
+        expect(await row.first().textContent()).toMatch(/singapore says:\s+not connected/),
+      );
     });
 
     test("shows the subjects that have crossed to a region after a click on its card", async () => {
@@ -152,15 +154,17 @@ describeInBrowser("the dashboard", () => {
         const newestFirst = await events(kind).allTextContents();
         return newestFirst.slice(0, newestFirst.length - countOf(kind, earlier));
       };
-      const texts = await Promise.all(kinds.map(sinceFaults));
-      expect(texts).toEqual([
-        [
-          expect.stringMatching(/frankfurt\/1 replaces frankfurt\/2.*its connections have ended/),
-          expect.stringMatching(/frankfurt\/2 replaces frankfurt\/1.*isthmus yield/),
-        ],
-        [expect.stringMatching(/changed leafnodes\.remotes/)],
-        [expect.stringMatching(/an error in .*frankfurt-1\.yaml, line \d+/)],
-      ]);
+      await eventually(async () => {
+        const texts = await Promise.all(kinds.map(sinceFaults));
+        expect(texts).toEqual([
+          [
+            expect.stringMatching(/frankfurt\/1 replaces frankfurt\/2.*its connections have ended/),
+            expect.stringMatching(/frankfurt\/2 replaces frankfurt\/1.*isthmus yield/),
+          ],
+          [expect.stringMatching(/changed leafnodes\.remotes/)],
+          [expect.stringMatching(/an error in .*frankfurt-1\.yaml, line \d+/)],
+        ]);
+      });
       expect(await watched.page.getByRole("tabpanel").textContent()).not.toContain("s3cret");
       expect(await watched.page.locator(".event").count()).toBeLessThan(25);
       expect(watched.complaints).toEqual([]);

@@ -2,9 +2,10 @@
 // running tunnels.
 
 import { join } from "node:path";
-import { launchBrowser, openPage, untilShown } from "../../lab/tools/browser.ts";
+import { expectShown, launchBrowser, openPage } from "../../lab/tools/browser.ts";
 import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { eventually } from "../../lab/wait.ts";
 import { speak } from "./regions.ts";
 
 /** Time before the screenshot, in milliseconds. */
@@ -34,6 +35,6 @@ await Bun.sleep(WARM_MILLIS);
 await using browser = await launchBrowser();
 const options = { viewport: { width: 1_200, height: 960 }, reducedMotion: "reduce" } as const;
 const { page } = await openPage(browser, `${cluster.tunnels()[0]!.monitorUrl}/ui/`, options);
-await untilShown(page, ".health", /^No problems$/);
+await eventually(() => expectShown(page, ".health", /^No problems$/), 40_000);
 await page.screenshot({ path: join(REPO_ROOT, "docs/images/super-cluster-light.png") });
 for (const talk of talks) clearInterval(talk);

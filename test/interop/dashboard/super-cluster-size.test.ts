@@ -6,15 +6,16 @@ import type { Superclusterz } from "../../../src/monitoring/api/shapes/superclus
 import { guardProcesses } from "../../lab/process.ts";
 import {
   describeInBrowser,
+  expectShown,
   launchBrowser,
   lowContrasts,
   openPage,
   tooWide,
-  untilShown,
 } from "../../lab/tools/browser.ts";
 import { startLargeSuperCluster } from "../../lab/topology/large-super-cluster.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(300_000);
 guardProcesses();
@@ -31,15 +32,17 @@ describeInBrowser("the dashboard", () => {
       const { page, complaints } = await openPage(browser, `${cluster.tunnels()[0]!.monitorUrl}/ui/`);
       const icons = page.locator(".server-icons a");
 
-      await untilShown(page, ".figures div", /^Servers904 with a tunnel$/);
-      await untilShown(page, ".figures div", /^Links in time27 of /);
-      expect(await icons.count()).toBe(90);
+      await eventually(async () => {
+        await expectShown(page, ".figures div", /^Servers904 with a tunnel$/);
+        await expectShown(page, ".figures div", /^Links in time27 of /);
+        expect(await icons.count()).toBe(90);
+      }, 40_000);
       await expectWholeMatrix(page);
       expect([await tooWide(page), await lowContrasts(page)]).toEqual([[], []]);
 
       const lost = cluster.hosts("region4")[4]!;
       await Promise.all([lost.tunnel.kill(), lost.server.kill()]);
-      await untilShown(page, '[aria-label="Problems"] li', "region4-5");
+      await eventually(() => expectShown(page, '[aria-label="Problems"] li', "region4-5"), 40_000);
       await page.getByRole("link", { name: "region4-5: missing" }).waitFor();
       await expectWholeMatrix(page);
 
@@ -47,13 +50,13 @@ describeInBrowser("the dashboard", () => {
         const superCluster = (await (await route.fetch()).json()) as Superclusterz;
         await route.fulfill({ json: withLongestTexts(superCluster) });
       });
-      await untilShown(page, ".losses", "1,234,567");
+      await eventually(() => expectShown(page, ".losses", "1,234,567"));
       await expectWholeMatrix(page);
       await page.unrouteAll({ behavior: "wait" });
 
       await page.getByRole("link", { name: "region7-3: no tunnel" }).click();
-      await untilShown(page, '[aria-label="State"]', /no tunnel.*nats-server 2\.15/);
-      await untilShown(page, ".figures div", /^Saved this month–not counted$/);
+      await eventually(() => expectShown(page, '[aria-label="State"]', /no tunnel.*nats-server 2\.15/));
+      await eventually(() => expectShown(page, ".figures div", /^Saved this month–not counted$/));
       expect(complaints).toEqual([]);
     });
   });

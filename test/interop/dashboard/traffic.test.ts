@@ -6,7 +6,7 @@ import type { Browser, BrowserContextOptions, Page } from "playwright-core";
 import { buildRules, type RemoteSettings } from "../../../src/config/blocks/gateway-remotes.ts";
 import { MonitorServer } from "../../../src/monitoring/server.ts";
 import { describeInBrowser, launchBrowser, openPage, PHONE, tooWide } from "../../lab/tools/browser.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 import { MonitoredInstance, OPTIONS } from "../../monitoring/support.ts";
 
 setDefaultTimeout(60_000);
@@ -120,7 +120,7 @@ describeInBrowser("the traffic page", () => {
       ]);
       const { page, complaints } = await open(instanceWith(names, messages), "traffic", size);
       for (const panel of ["Sent", "Denied"])
-        await until(`${panel} has all rows`, async () => (await rows(page, panel).count()) === names.length);
+        await eventually(async () => expect(await rows(page, panel).count()).toBe(names.length));
       await rows(page, "Sent").getByText(names[0]!).first().waitFor();
       expect(await page.getByRole("tabpanel").textContent()).not.toContain("\u202E");
       expect(await tooWide(page)).toEqual([]);

@@ -8,18 +8,18 @@ import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import {
   describeInBrowser,
+  expectShown,
   launchBrowser,
   lowContrasts,
   openPage,
   PHONE,
   tooWide,
-  untilShown,
   type Watched,
 } from "../../lab/tools/browser.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();
@@ -35,7 +35,8 @@ let watched: Watched;
 /** Of a second page: its requests for the super-cluster, and when it was hidden. */
 const hidden = { requests: 0, since: 0, show: async () => {} };
 
-const shows = (selector: string, text: string | RegExp) => untilShown(watched.page, selector, text);
+const shows = (selector: string, text: string | RegExp) =>
+  eventually(() => expectShown(watched.page, selector, text), 40_000);
 
 const trackStyles = (): Promise<string[]> =>
   watched.page.evaluate(`[...document.querySelectorAll(".track")]
@@ -96,7 +97,7 @@ describeInBrowser("the dashboard", () => {
       await shows(".figures div", /Money saved–needs a price/);
       await page.getByLabel("Price per GB").fill("999999");
       await shows(".figures div", /Money saved[12],\d{3}\.\d\d/);
-      expect(await trackStyles()).toEqual(["solid", "solid"]);
+      await eventually(async () => expect(await trackStyles()).toEqual(["solid", "solid"]));
       const tabs = await page.getByRole("tab").allTextContents();
       expect(tabs).toEqual(["Overview", "Traffic", "This tunnel", "Timeline", "Explain"]);
     });
@@ -145,7 +146,7 @@ describeInBrowser("the dashboard", () => {
           await link.waitFor();
           expect([await tooWide(page), await lowContrasts(page)]).toEqual([[], []]);
           await link.click();
-          await untilShown(page, ".path", new RegExp(`${RegExp.escape(name)}$`));
+          await eventually(() => expectShown(page, ".path", new RegExp(`${RegExp.escape(name)}$`)));
         }
         expect([await page.evaluate("globalThis.pwned"), complaints]).toEqual([undefined, []]);
         await page.context().close();
@@ -162,7 +163,7 @@ describeInBrowser("the dashboard", () => {
       await shows('[aria-label="Links"] tr', /^westeast.*[?≥]/);
       await shows(".figures div", /^Messages lost, all time[?≥].*unknown losses at \d server/);
       await shows('[aria-label="Problems"] li', /west.*Remedy: \w+/);
-      expect(await trackStyles()).toEqual(["dashed", "dashed"]);
+      await eventually(async () => expect(await trackStyles()).toEqual(["dashed", "dashed"]));
       await shows(".health.is-down", /\d problem/);
       expect([await lowContrasts(watched.page), watched.complaints]).toEqual([[], []]);
     });

@@ -98,13 +98,10 @@ export async function changed<T>(page: Page, endpoint: string, change: (document
   });
 }
 
-/** Waits until an element of this selector has the text. The error has the text of the page. */
-export async function untilShown(page: Page, selector: string, hasText: string | RegExp): Promise<void> {
-  try {
-    await page.locator(selector).filter({ hasText }).first().waitFor({ timeout: 40_000 });
-  } catch {
-    throw new Error(`no ${selector} has ${hasText} in: ${await page.locator("#app").textContent()}`);
-  }
+/** Expects that an element of this selector shows the text now. The error has the text of the page. */
+export async function expectShown(page: Page, selector: string, hasText: string | RegExp): Promise<void> {
+  if (await page.locator(selector).filter({ hasText }).first().isVisible()) return;
+  throw new Error(`no ${selector} has ${hasText} in: ${await page.locator("#app").textContent()}`);
 }
 
 /** The texts whose contrast is below the 4.5 that WCAG asks for. Throws if the page has hardly any text. */
