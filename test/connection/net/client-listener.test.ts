@@ -11,7 +11,7 @@ import type { TlsOptions } from "../../../src/connection/tls/options.ts";
 import type { ListenerTls } from "../../../src/connection/tls/settings.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { describeUnless } from "../../lab/skip.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { type FakeSession, Rig } from "./fake-core.ts";
 import { tlsOf } from "./scripts.ts";
 
@@ -174,7 +174,9 @@ describeUnless(why, "clients of our listener", () => {
         await Bun.sleep(50);
         return !late.gone;
       });
-      await rig.core.logged("connections due to TLS rate limiting");
+      await eventually(() =>
+        expect(rig.core.lines.join("\n")).toContain("connections due to TLS rate limiting"),
+      );
     });
 
     test("are not closed if they use no TLS", async () => {
@@ -234,7 +236,7 @@ describeUnless(why, "clients of our listener", () => {
       dialler.says(Uint8Array.of(0x16, 3, 1, 2, 0));
       expect(await session.ends()).toBe("TLS Handshake Failure");
       await until("it is cut", () => dialler.gone);
-      await rig.core.logged("debug 127.0.0.1:");
+      await eventually(() => expect(rig.core.lines.join("\n")).toContain("debug 127.0.0.1:"));
     });
 
     test("with a handshake_first time a client can start TLS before or after INFO, or use none", async () => {

@@ -161,10 +161,6 @@ export class FakeCore implements RouterCore {
     return until(`${count} dials have failed`, () => this.failures[count - 1]);
   }
 
-  async logged(text: string): Promise<void> {
-    await until(`the log says ${text}`, () => this.lines.some((line) => line.includes(text)));
-  }
-
   #open(remote: Address, of: FakeSession["of"], transport: SessionTransport, script: Script): FakeSession {
     const egress = new Egress(this.arena, this.dirties, PENDING_MAX);
     const id = this.sessions.length + 1;

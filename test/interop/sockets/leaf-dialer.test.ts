@@ -17,7 +17,7 @@ import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { HttpProxy, type ProxyRules } from "./http-proxy.ts";
 import { expectDownward, expectUpward } from "./leaf-traffic.ts";
 import { whyNoNats } from "./nats.ts";
@@ -155,7 +155,11 @@ describe("a failed dial has its reason", () => {
     const session = await rig.core.session();
     expect(await session.ends()).toBe("TLS Handshake Failure");
     expect(session.lastError).toBe("TLS handshake error: i/o timeout");
-    await rig.core.logged(`${session.name} - TLS leafnode handshake error: i/o timeout`);
+    await eventually(() =>
+      expect(rig.core.lines.join("\n")).toContain(
+        `${session.name} - TLS leafnode handshake error: i/o timeout`,
+      ),
+    );
   });
 });
 

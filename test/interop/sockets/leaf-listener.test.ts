@@ -17,7 +17,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { expectDownward, expectUpward } from "./leaf-traffic.ts";
 import { asRemote, whyNoNats } from "./nats.ts";
 
@@ -155,7 +155,7 @@ describeUnless(why, "leafs of our listener", () => {
       const link = await RawLink.dial(port);
       link.send("CONNECT {}\r\n");
       await link.gone();
-      await rig.core.logged("TLS leafnode handshake error: ");
+      await eventually(() => expect(rig.core.lines.join("\n")).toContain("TLS leafnode handshake error: "));
       expect(rig.core.lines[0]).toMatch(/^error 127\.0\.0\.1:\d+ - TLS leafnode handshake error: /);
       expect(rig.core.sessions).toEqual([]);
     });

@@ -16,7 +16,7 @@ import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { HttpProxy } from "./http-proxy.ts";
 import { expectDownward, expectUpward } from "./leaf-traffic.ts";
 import { whyNoNats } from "./nats.ts";
@@ -98,7 +98,7 @@ describeUnless(why, "leafs over WebSocket", () => {
       await session.hears("PONG\r\n");
       session.close("Stale Connection", "Stale Connection");
       rig.flush();
-      await world.member("NATS").process.logged(/Leafnode Error 'Stale Connection'/);
+      await eventually(() => expect(world.member("NATS").log).toMatch(/Leafnode Error 'Stale Connection'/));
       expect(session.endedBy).toBe("Stale Connection");
     });
 
@@ -270,7 +270,11 @@ describe("a connection to the WebSocket listener", () => {
       return [response.status, (await response.text()).trim()];
     };
     expect(await ask("/leafnode", {})).toEqual([400, "Bad Request"]);
-    await rig.core.logged("websocket handshake error: invalid value for header 'Upgrade'");
+    await eventually(() =>
+      expect(rig.core.lines.join("\n")).toContain(
+        "websocket handshake error: invalid value for header 'Upgrade'",
+      ),
+    );
     expect(rig.core.lines[0]).toMatch(/^error 127\.0\.0\.1:\d+ - websocket handshake error: /);
     expect(await ask("/leafnode", { method: "POST", body: "x" })).toEqual([405, "Method Not Allowed"]);
     expect(await ask("/mqtt", { headers: upgrade })).toEqual([404, "Not Found"]);
@@ -287,7 +291,11 @@ describe("a connection to the WebSocket listener", () => {
     expect(await tries({ Origin: "https://good.example" })).toBe("open");
     expect(await tries({})).toBe("open");
     expect(await tries({ Origin: "https://evil.example" })).toBe("closed");
-    await rig.core.logged("websocket handshake error: origin not allowed: not in the allowed list");
+    await eventually(() =>
+      expect(rig.core.lines.join("\n")).toContain(
+        "websocket handshake error: origin not allowed: not in the allowed list",
+      ),
+    );
     expect(rig.core.sessions.length).toBe(2);
   });
 
