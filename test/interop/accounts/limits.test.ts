@@ -12,7 +12,7 @@ import { dialAsSpoke } from "../../lab/raw/raw-leaf.ts";
 import type { RawLink } from "../../lab/raw/raw-link.ts";
 import { World } from "../../lab/topology/world.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -67,8 +67,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
       await comes("b"),
     ];
     expect(await refused("a")).toBe("-ERR 'maximum account active connections exceeded'\r\n");
-    await until("it is listed as closed", async () => (await reasons()).length > 0);
-    expect(await reasons()).toEqual(["Maximum Account Connections Exceeded"]);
+    await eventually(async () => expect(await reasons()).toEqual(["Maximum Account Connections Exceeded"]));
     first.close();
     await until("there is room again", async () => (await comes("a").catch(() => null)) !== null);
   });
@@ -96,8 +95,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
     link.send("PUB x 11\r\n01234567890\r\n");
     await link.gone();
     expect(link.text).toEndWith("-ERR 'Maximum Payload Violation'\r\n");
-    await until("it is listed as closed", async () => (await reasons()).length > 0);
-    expect(await reasons()).toEqual(["Maximum Message Payload Exceeded"]);
+    await eventually(async () => expect(await reasons()).toEqual(["Maximum Message Payload Exceeded"]));
   });
 
   test("changed permissions apply to existing subscriptions: only those that are still allowed stay", async () => {
@@ -146,11 +144,12 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
     const links = [await comes("a"), await comes("a"), await comes("a"), await comes("b")];
     await world!.member("HUB").reload((config) => ({ ...config, ...accountsOf({ max_conn: 1 }) }));
     await until("two are cut", () => links.filter(({ closed }) => closed).length === 2);
-    await until("both are listed as closed", async () => (await reasons()).length >= 2);
-    expect((await reasons()).slice(0, 2)).toEqual([
-      "Maximum Account Connections Exceeded",
-      "Maximum Account Connections Exceeded",
-    ]);
+    await eventually(async () =>
+      expect((await reasons()).slice(0, 2)).toEqual([
+        "Maximum Account Connections Exceeded",
+        "Maximum Account Connections Exceeded",
+      ]),
+    );
     const [oldest, , , other] = links;
     await other!.barrier();
     // nats-server closes connections in no defined order; Isthmus keeps the oldest.
@@ -187,7 +186,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
       links: [spoke("ONE"), spoke("TWO")],
     });
     const hub = world.member("HUB");
-    await until("one of them is refused", () => /maximum account active connections/i.test(hub.log));
+    await eventually(() => expect(hub.log).toMatch(/maximum account active connections/i));
     await until("the other is listed", async () => (await leafs(hub)).length > 0);
     expect((await leafs(hub)).length).toBe(1);
     await comes("a");
@@ -209,14 +208,14 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
     for (let i = 0; i < 12; i++) there.subscribe(`${stem}.${i}`);
     await there.flush();
     const hub = world.member("HUB");
-    await until("it is told", () => world!.member("ONE").log.includes("maximum subscriptions exceeded"));
+    await eventually(() => expect(world!.member("ONE").log).toContain("maximum subscriptions exceeded"));
     expect((await leafs(hub))[0]!.subscriptions).toBeLessThanOrEqual(8);
     const got = await collect(here, `${stem}.x`);
     await reaches(there, here);
     there.publish(`${stem}.x`, "0123456789");
     await got.has(1);
     there.publish(`${stem}.x`, "01234567890");
-    await until("the link is down", () => /maximum (message )?payload/i.test(hub.log));
+    await eventually(() => expect(hub.log).toMatch(/maximum (message )?payload/i));
     expect(got.count).toBe(1);
   });
 });

@@ -18,6 +18,7 @@ import { findTool } from "../../lab/tools/find.ts";
 import { findNatsCli, whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -274,7 +275,8 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with accounts in a directory", (kin
       const [deletion] = blocksOf(sectionOf(readPage("docs/how-to/regions.md"), "Delete an account"));
       await nsc(deletion!.text.replace(/^nsc /, ""));
       expect(await refusal(comesWith(bob))).toMatch(VIOLATION);
-      if (kind === "isthmus") expect(world.member("HUB").log).toMatch(/Account A\w+ was deleted/);
+      if (kind === "isthmus")
+        await eventually(() => expect(world!.member("HUB").log).toMatch(/Account A\w+ was deleted/));
 
       // nsc has waited a second for responses to the deletion, so the edit issues a later JWT.
       await nsc("edit account ORDERS --tag restored");

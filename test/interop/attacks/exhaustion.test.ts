@@ -8,7 +8,7 @@ import type { Ports } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
 import { describeUnless } from "../../lab/skip.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { AttackedServer, Pinger } from "./attacked-server.ts";
 
 setDefaultTimeout(60_000);
@@ -110,9 +110,10 @@ const ATTACKS: readonly Attack[] = [
     begin: ({ ports }) => crowd(ports.client, 400),
     async bound(server) {
       expect(server.readings().descriptors).toBeLessThan(250);
-      expect(await server.varz()).toMatchObject({ refused_connections: { client: expect.any(Number) } });
-      await until("the refusal is logged", () => server.process.log.includes("file descriptors"));
-      expect(server.process.log.match(/file descriptors/g)).toHaveLength(1);
+      await eventually(async () =>
+        expect(await server.varz()).toMatchObject({ refused_connections: { client: expect.any(Number) } }),
+      );
+      await eventually(() => expect(server.process.log.match(/file descriptors/g)).toHaveLength(1));
     },
   },
   {
@@ -124,7 +125,7 @@ const ATTACKS: readonly Attack[] = [
     descriptorsMax: 256,
     mebibytesMax: 60,
     begin: ({ ports }) => crowd(ports.websocket, 400),
-    bound: ({ process }) => process.logged(/Rejecting new connections/),
+    bound: ({ process }) => eventually(() => expect(process.log).toContain("Rejecting new connections")),
   },
   {
     title: "connections, by clients that stay",

@@ -14,7 +14,7 @@ import {
 } from "../../lab/raw/raw-gateway.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
 import { allReach, collect, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -59,7 +59,7 @@ describeWith("a sidecar with a hostile region", ["2.15"], () => {
     const [link, eu, sidecar] = [await us.dialed(), world.member("eu"), world.member("sidecar")];
     await expectEuReached();
     await eu.kill();
-    await until("eu is lost", () => sidecar.log.includes('Remote: "eu"'));
+    await eventually(() => expect(sidecar.log).toContain('Remote: "eu"'));
     link.send(infoLine({ gateway: "eu", urls: [at(thief.port)] }, { gateway_cmd: 1 }));
     await link.barrier();
     // A whole round of dials begins after the gossip.
@@ -77,7 +77,9 @@ describeWith("a sidecar with a hostile region", ["2.15"], () => {
     const links = await Promise.all(Array.from({ length: 50 }, (_, i) => dial(i)));
     await until("most are closed", () => links.filter((link) => !link.closed).length < REGION_NAMES_MAX);
     await expectEuReached();
-    expect(world.member("sidecar").log.match(/region "us" already has/g)).toHaveLength(1);
+    await eventually(() =>
+      expect(world.member("sidecar").log.match(/region "us" already has/g)).toHaveLength(1),
+    );
     for (const link of links) link.close();
   });
 });

@@ -19,7 +19,7 @@ import {
 } from "../../lab/raw/raw-gateway.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();
@@ -184,8 +184,10 @@ describeWith("the budget of a region", ["2.15"], () => {
     };
     await until("a message on the last subject crosses", arrives, WAIT_MILLIS);
     expect(peakMebibytes(hub) - before).toBeLessThan(128);
-    expect(await problemsOf(sidecar)).toMatch(
-      /has reached gateway.budget.interest: \d+ subscriptions to long/,
+    await eventually(async () =>
+      expect(await problemsOf(sidecar)).toMatch(
+        /has reached gateway.budget.interest: \d+ subscriptions to long/,
+      ),
     );
   });
 
@@ -195,7 +197,9 @@ describeWith("the budget of a region", ["2.15"], () => {
     outbound.send(Array.from({ length: 400_000 }, (_, i) => `RS+ X${i} y\r\n`).join(""));
     await settled(outbound);
     expect((await fetch(`http://${at(sidecar.ports.monitor)}/metrics`)).status).toBe(200);
-    expect(await problemsOf(sidecar)).toContain("lines for unknown accounts were refused");
+    await eventually(async () =>
+      expect(await problemsOf(sidecar)).toContain("lines for unknown accounts were refused"),
+    );
     expect(peakMebibytes(sidecar) - before).toBeLessThan(GROWTH_MEBIBYTES_MAX);
   });
 });

@@ -10,7 +10,7 @@ import { connectRaw } from "../../lab/raw/raw-client.ts";
 import { RawLink } from "../../lab/raw/raw-link.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { World } from "../../lab/topology/world.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -70,7 +70,10 @@ describeUnless(whyNoIsthmus(), "Isthmus with connection_rate", () => {
       expect(await refusedAt()).toEqual({ [kind]: away.length });
       await until("who was sent away is cut", () => away.every(({ closed }) => closed));
       expect(taken.every(({ closed }) => closed)).toBe(false);
-      await member.process.logged(new RegExp(`Rejected \\d+ ${kind} connections`), 10_000);
+      await eventually(
+        () => expect(member.log).toMatch(new RegExp(`Rejected \\d+ ${kind} connections`)),
+        10_000,
+      );
       const metrics = await metricsAt(member);
       expect(metrics).toContain(`isthmus_connections_refused_total{listener="${kind}"} ${away.length}\n`);
       for (const link of links) link.close();
@@ -95,7 +98,7 @@ describeUnless(whyNoIsthmus(), "Isthmus with connection_rate", () => {
     const { link } = await connectRaw(member.ports.client);
     const flood = await Promise.all(Array.from({ length: FLOOD }, () => RawLink.dial(member.ports.client)));
     await link.barrier();
-    await until("some were sent away", async () => ((await refusedAt())["client"] ?? 0) > 0);
+    await eventually(async () => expect((await refusedAt())["client"] ?? 0).toBeGreaterThan(0));
     await member.reload(({ connection_rate: _, ...config }) => config);
     const after = await Promise.all(Array.from({ length: FLOOD }, () => connectRaw(member.ports.client)));
     await link.barrier();

@@ -7,7 +7,7 @@ import { outbound } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { allReach, collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { PatternWorld } from "./pattern-world.ts";
 
 setDefaultTimeout(60_000);
@@ -110,7 +110,7 @@ function activeActive(): void {
       ["region-c", "region-b"],
     ] as const) {
       expect(await outbound(world.member(one), other)).toBeDefined();
-      await until("it is known", async () => (await outbound(world.member(one), "region-a")) === undefined);
+      await eventually(async () => expect(await outbound(world.member(one), "region-a")).toBeUndefined());
     }
 
     await world.member("region-a").start();

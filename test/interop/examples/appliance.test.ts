@@ -14,7 +14,7 @@ import { guardProcesses, type ServerProcess } from "../../lab/process.ts";
 import { ALLOWED_SKIPS, testUnless } from "../../lab/skip.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -59,11 +59,10 @@ test("alone, it serves the dashboard and reports its region and its account as d
   await start(["env", `HOME=${dir}`, ...ISTHMUS_COMMAND], "appliance.yaml", TEXT);
   const url = `http://127.0.0.1:${ports["8221"]}`;
   expect((await fetch(`${url}/ui/`)).status).toBe(200);
-  await until("status reports both", async () => {
+  await eventually(async () => {
     const { out } = await isthmus("status", "--url", url);
     expect(out).toMatch(/region down.*west/);
     expect(out).toMatch(/account down.*\$G/);
-    return true;
   });
 });
 
@@ -110,6 +109,6 @@ const noMount = canMount ? undefined : "a mount namespace needs root and unshare
 testUnless(noMount, "in a service or container, the socket is in /run/isthmus", async () => {
   const command = [...withRun("/run/isthmus"), "env", `HOME=${dir}`, ...ISTHMUS_COMMAND];
   const server = await start(command, "appliance.yaml", TEXT);
-  expect(server.log).toContain("admin requests on /run/isthmus/admin.sock");
+  await eventually(() => expect(server.log).toContain("admin requests on /run/isthmus/admin.sock"));
   expect(askSocket("nsenter", "--mount", `--target=${server.pid}`)).toContain("info");
 });

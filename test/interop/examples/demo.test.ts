@@ -13,7 +13,7 @@ import { readPage } from "../../lab/page.ts";
 import { guardProcesses, ServerProcess } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { findNatsServer, whyMissing } from "../../lab/tools/nats-server.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(180_000);
 guardProcesses();
@@ -120,8 +120,8 @@ function testScenes(kind: keyof typeof demos, transfer: string, moreCommands: un
     expect(outbound_gateways).toMatchObject({ west: { server_name: "west-1", version } });
   });
 
-  test("requests wait behind the transfer with gateways, and overtake it with tunnels", () => {
-    expect(demos[kind].log).toContain(transfer);
+  test("requests wait behind the transfer with gateways, and overtake it with tunnels", async () => {
+    await eventually(() => expect(demos[kind].log).toContain(transfer));
     const [plainCopy] = rowsOf(demos[kind], "transfer time")[0]!;
     const [plainSlowest, tunnelSlowest] = rowsOf(demos[kind], "slowest request")[0]!;
     const [plainSlow, plainAll, , tunnelAll] = rowsOf(demos[kind], "slower than 1 s")[0]!;
@@ -147,7 +147,7 @@ function testScenes(kind: keyof typeof demos, transfer: string, moreCommands: un
     const commands = lines.filter((line) => line.startsWith("  '"));
     expect(lines.filter((line) => line.length > 80 && !commands.includes(line))).toEqual([]);
     const [, port] = /^Port 8231 is in use, so the dashboard is on port (\d+)\.$/m.exec(demos[kind].log)!;
-    expect(demos[kind].log).toContain(`The box: http://127.0.0.1:${port}/ui/`);
+    await eventually(() => expect(demos[kind].log).toContain(`The box: http://127.0.0.1:${port}/ui/`));
     for (const url of demos[kind].log.match(/http:\S+\/ui\//g)!)
       expect(await (await fetch(url)).text()).toContain("app.js");
     const results = await Promise.all(commands.map((each) => run(["env", "-i", "/bin/sh", "-c", each])));
@@ -164,9 +164,11 @@ function testScenes(kind: keyof typeof demos, transfer: string, moreCommands: un
 describe("without a nats-server on the PATH", () => {
   testScenes("simulated", "JSON in one burst of messages.", []);
 
-  test("it says that it simulates nats-server, and why", () => {
-    expect(demos.simulated.log).toContain(
-      "no executable nats-server on the PATH.\nThis demo simulates nats-server",
+  test("it says that it simulates nats-server, and why", async () => {
+    await eventually(() =>
+      expect(demos.simulated.log).toContain(
+        "no executable nats-server on the PATH.\nThis demo simulates nats-server",
+      ),
     );
   });
 
@@ -220,9 +222,11 @@ describe("with an unsupported nats-server", () => {
 describeUnless(whyMissing("2.15"), "with a nats-server on the PATH", () => {
   testScenes("real", "JSON with a JetStream mirror.", [[0, expect.stringMatching(/east → west/)]]);
 
-  test("it runs that server, and says so", () => {
+  test("it runs that server, and says so", async () => {
     const { version } = findNatsServer("2.15")!;
-    expect(demos.real.log).toContain(`real servers, which run nats-server ${version}.\n\n`);
+    await eventually(() =>
+      expect(demos.real.log).toContain(`real servers, which run nats-server ${version}.\n\n`),
+    );
     expect(demos.real.log).not.toContain("simulates");
     expect(leftovers()).toContainEqual(expect.stringContaining(natsServer));
   });

@@ -9,7 +9,7 @@ import { leafs, leafsTo } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { PatternWorld } from "./pattern-world.ts";
 
 setDefaultTimeout(60_000);
@@ -115,7 +115,7 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "the pattern hybrid", () => 
   test("when the other region is killed, cluster and edge servers continue, and connect again after its restart", async () => {
     const [edge, east] = await clientsOf(world, ["edge-2", "east-3"]);
     await world.member("west").kill();
-    await until("Isthmus knows", async () => (await outbound(world.member("east-gw"), "west")) === undefined);
+    await eventually(async () => expect(await outbound(world.member("east-gw"), "west")).toBeUndefined());
     await reaches(edge!, east!);
     await reaches(east!, edge!);
     await world.member("west").start();

@@ -10,7 +10,7 @@ import { onFreePorts } from "../../lab/ports.ts";
 import { guardProcesses, ServerProcess } from "../../lab/process.ts";
 import { testUnless, whyNoLinux } from "../../lab/skip.ts";
 import { findNatsServer, whyMissing } from "../../lab/tools/nats-server.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(180_000);
 guardProcesses();
@@ -50,9 +50,9 @@ testUnless(whyMissing("2.15") ?? whyNoLinux(), "the tunnel tutorial works on one
   expect(started.length).toBe(4);
   const [tunnels, servers] = [started.slice(0, 2), started.slice(2)];
   for (const server of servers) {
-    await server.logged(/Outbound gateway connection to "(?:east|west)"/);
-    await server.logged(/Inbound gateway connection from "(?:east|west)"/);
-    await server.logged(/isthmus-tunnel/);
+    await eventually(() => expect(server.log).toMatch(/Outbound gateway connection to "(?:east|west)"/));
+    await eventually(() => expect(server.log).toMatch(/Inbound gateway connection from "(?:east|west)"/));
+    await eventually(() => expect(server.log).toMatch(/isthmus-tunnel/));
   }
 
   const [bench, status, traffic, ...others] = linesOf("run");

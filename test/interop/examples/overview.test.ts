@@ -27,7 +27,7 @@ import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import type { Keys, World } from "../../lab/topology/world.ts";
 import { allReach, collect, reaches, unique } from "../../lab/traffic/messages.ts";
-import { DEADLINE_MILLIS, until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -180,7 +180,7 @@ async function gatewayRequiresCertificates({ world, start, authority }: Trial): 
       ...dialing("us-west", west),
       ...keys,
     });
-    await until(`${name} is refused`, () => /TLS .*handshake/i.test(logged()));
+    await eventually(() => expect(logged()).toMatch(/TLS .*handshake/i));
     expect(await inbound(example, name)).toEqual([]);
     await refused.stop();
   }
@@ -208,7 +208,7 @@ async function gatewayRejectsUnknown({ world, start }: Trial): Promise<void> {
   expect(outbound_gateways?.["production-us"]?.connection).toMatchObject({ port: balancer.port });
   const gateway = { listen: loopback(), ...dialing("production-us", loopback(port)) };
   const unknown = await startRegion(world, "staging", gateway);
-  await unknown.process.logged(/Connection to gateway "production-us" rejected/, DEADLINE_MILLIS);
+  await eventually(() => expect(unknown.log).toMatch(/Connection to gateway "production-us" rejected/));
   expect(await inbound(example, "staging")).toEqual([]);
 }
 
@@ -229,7 +229,7 @@ async function hubBindsUsersToAccounts({ world, start }: Trial): Promise<void> {
   await reaches(atHub[1]!, two!);
   expect(atOther.count).toBe(0);
   const intruder = await spoke("intruder", "leaf1:password2");
-  await intruder.process.logged(/Authorization Violation/, DEADLINE_MILLIS);
+  await eventually(() => expect(intruder.log).toMatch(/Authorization Violation/));
   const accounts = (await leafs(hub)).map(({ account }) => account);
   expect(accounts.sort()).toEqual(["ACCOUNT1", "ACCOUNT2"]);
 }
@@ -259,7 +259,7 @@ async function spokeUsesTls({ world, start, authority }: Trial): Promise<void> {
   const logged = spoke.logFromNow();
   const tls = new Authority(world.dir, "foreign").tls("impostor");
   const impostor = await world.run("impostor", "2.15", { leafnodes: { listen: hub, tls } });
-  await until("the spoke refuses the certificate", () => /certificate/.test(logged()));
+  await eventually(() => expect(logged()).toMatch(/certificate/));
   expect(await leafs(impostor)).toEqual([]);
 }
 

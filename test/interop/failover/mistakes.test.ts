@@ -14,7 +14,7 @@ import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
 import { withGateways, withName, withRemotes } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -36,11 +36,13 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
         { ...pair.world.wiring.gatewayEntry("east"), name: name.split("/")[0]! },
       ]);
       await later.reconfigured((config) => entries(withName(name)(config)));
-      await later.process.logged(advice);
+      await eventually(() => expect(later.log).toMatch(advice));
       await Bun.sleep(FAILOVER_TIMEOUT_MILLIS);
     };
     await expectKeptUnsettled(pair, { ...UNNOTICED, act });
-    expect(await (await fetch(`${later.monitorUrl}/healthz?details=1`)).text()).toMatch(advice);
+    await eventually(async () =>
+      expect(await (await fetch(`${later.monitorUrl}/healthz?details=1`)).text()).toMatch(advice),
+    );
   });
 
   test("with names without a slash: the later one replaces the other if it freezes", async () => {
@@ -53,7 +55,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
     const client = (cluster: string) => pair.world.client(cluster, { account: "APP" });
     await allReach(await client("EAST"), await client("WEST"));
     await later.start();
-    await later.process.logged(staysOut);
+    await eventually(() => expect(later.log).toMatch(staysOut));
     active.process.signal("SIGSTOP");
     try {
       await until("it is healthy", async () => (await fetch(`${later.monitorUrl}/healthz`)).ok, 20_000);
@@ -61,7 +63,7 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
     } finally {
       active.process.signal("SIGCONT");
     }
-    await active.process.logged(staysOut);
+    await eventually(() => expect(active.log).toMatch(staysOut));
   });
 
   test("are not affected by a third server, which does not take over, and all three warn", async () => {
@@ -79,7 +81,8 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
     const third = pair.world.member("spare");
     const act = async (): Promise<void> => {
       await third.reconfigured(withName("east/0"));
-      for (const { process } of pair.servers) await process.logged(/"east\/0" is a third server/);
+      for (const { process } of pair.servers)
+        await eventually(() => expect(process.log).toMatch(/"east\/0" is a third server/));
     };
     await expectKeptUnsettled(pair, { ...UNNOTICED, act });
     await expectKeptUnsettled(pair, FREEZE);
@@ -117,7 +120,9 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
     cut("sever", direct(pair));
     const act = async ({ standby }: Pair): Promise<void> => {
       await standby.start();
-      await standby.process.logged(/No gateway connection to "east\/1", which is active/);
+      await eventually(() =>
+        expect(standby.log).toMatch(/No gateway connection to "east\/1", which is active/),
+      );
     };
     await expectKeptUnsettled(pair, { ...UNNOTICED, act });
     await expectKeptUnsettled(pair, FREEZE);
@@ -128,7 +133,9 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
       except: { EAST: { leafnodes: { isolate_leafnode_interest: true } } },
     });
     await pair.settled();
-    await pair.standby.process.logged(/The cluster does not show the presence subscriptions of/);
+    await eventually(() =>
+      expect(pair.standby.log).toMatch(/The cluster does not show the presence subscriptions of/),
+    );
     for (const step of [YIELD, FREEZE, KILL]) await expectKept(pair, step);
   });
 });
@@ -142,7 +149,9 @@ describeWith("two regions with one name", ["2.15"], () => {
     const urls = pair.world.wiring.urlsOf({ from: "east/2", to: "NORTH", account: "APP" });
     const act = async ({ standby }: Pair): Promise<void> => {
       await standby.reconfigured(withRemotes(() => [{ account: "APP", urls }]));
-      await standby.process.logged(/The cluster does not show the presence subscriptions of "east\/1"/);
+      await eventually(() =>
+        expect(standby.log).toMatch(/The cluster does not show the presence subscriptions of "east\/1"/),
+      );
     };
     await expectKept(pair, { ...UNNOTICED, act });
   });

@@ -14,7 +14,7 @@ import { socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -35,7 +35,7 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
       () => "",
     );
   const shows = (name: string, line: string) =>
-    until(`${name} shows ${line}`, async () => (await metricsOf(name)).includes(`\n${line}\n`), 20_000);
+    eventually(async () => expect(await metricsOf(name)).toContain(`\n${line}\n`), 20_000);
   const gatewayUp = (name: string) =>
     `isthmus_gateway_up{gateway="${name}",region="${name.slice(0, 4)}",configured="true"}`;
   const run = async (...words: string[]) =>
@@ -44,16 +44,14 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     (await ask<{ problems?: object[] }>(name, "/healthz?details=1")).problems;
   /** Waits until reports have brought these problems, and no others, to each server that runs. */
   async function scrapeAll(...problems: string[]): Promise<void> {
-    const lists = async (name: string) => {
-      const status = await ask<Statusz>(name, "/statusz");
-      return (
-        findingsOf(status)
-          .map(({ region, kind }) => `${region}: ${kind}`)
-          .join() === problems.join()
-      );
-    };
     for (const name of SERVERS.filter((each) => world.member(each).running))
-      await until(`${name} lists [${problems}]`, () => lists(name), 20_000);
+      await eventually(async () => {
+        const findings = findingsOf(await ask<Statusz>(name, "/statusz"));
+        expect(
+          findings.map(({ region, kind }) => `${region}: ${kind}`),
+          name,
+        ).toEqual(problems);
+      }, 20_000);
     const texts = await Promise.all(SERVERS.map(async (name) => [name, await metricsOf(name)]));
     phases.push(Object.fromEntries(texts));
   }
@@ -85,16 +83,18 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
   afterAll(() => world?.close());
 
   test("a server that never answered is missing, and its region is reached", async () => {
-    expect((await ask("east/1")).regions).toEqual({
-      west: { state: "up", configured: true, gateways: ["west", "west/1"] },
+    await eventually(async () => {
+      expect((await ask("east/1")).regions).toEqual({
+        west: { state: "up", configured: true, gateways: ["west", "west/1"] },
+      });
+      expect(await problemsOf("east/1")).toMatchObject(
+        REGIONS.map((region) => ({
+          kind: "server down",
+          about: expect.stringContaining(region),
+          reason: expect.stringContaining(`one of the servers listed for ${region}`),
+        })),
+      );
     });
-    expect(await problemsOf("east/1")).toMatchObject(
-      REGIONS.map((region) => ({
-        kind: "server down",
-        about: expect.stringContaining(region),
-        reason: expect.stringContaining(`one of the servers listed for ${region}`),
-      })),
-    );
   });
 
   test("each region appears once, and only the active server is ready for clients", async () => {
@@ -108,15 +108,17 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
     const { outbound_gateways } = await ask("east/1", "/gatewayz?gw_name=west");
     expect(Object.keys(outbound_gateways!)).toEqual(["west/1", "west/2"]);
     expect(await problemsOf("east/2")).toBeUndefined();
-    expect(await ask<object>("east/2", "/readyz")).toEqual({
-      status: "ok",
-      region: { name: "east", role: "standby", active: "east/1" },
+    await eventually(async () => {
+      expect(await ask<object>("east/2", "/readyz")).toEqual({
+        status: "ok",
+        region: { name: "east", role: "standby", active: "east/1" },
+      });
+      const ready = await Promise.all(SERVERS.map((name) => get(name, "/readyz?active=1")));
+      expect(ready.map(({ status }) => status)).toEqual([200, 503, 200, 503]);
+      expect(await run("explain", account, "orders.eu")).toMatch(
+        /regions \(1\)\n +west +sends .* interest: orders\.>; through west\/1 +\d+ B\n/,
+      );
     });
-    const ready = await Promise.all(SERVERS.map((name) => get(name, "/readyz?active=1")));
-    expect(ready.map(({ status }) => status)).toEqual([200, 503, 200, 503]);
-    expect(await run("explain", account, "orders.eu")).toMatch(
-      /regions \(1\)\n +west +sends .* interest: orders\.>; through west\/1 +\d+ B\n/,
-    );
   });
 
   test("a yield reports no problem, and logs a notice only if it closes a stalled connection", async () => {
@@ -152,23 +154,33 @@ describeWith("two regions with two servers each", ["isthmus", "2.15"], () => {
   });
 
   test("a killed standby is reported as a missing server, not as a lost region", async () => {
-    await world.member("east/1").process.logged(/Region "west" can be reached/, 20_000);
+    await eventually(
+      () => expect(world.member("east/1").log).toMatch(/Region "west" can be reached/),
+      20_000,
+    );
     await world.member("west/2").kill();
     await shows("west/1", 'isthmus_region_standbys{region="west"} 0');
     for (const name of SERVERS.slice(0, 3)) await shows(name, `${gatewayUp("west/2")} 0`);
     await scrapeAll("west: no standby", "west: server down");
     const missing = { kind: "server down", about: "west/2" };
-    expect(await problemsOf("east/1")).toMatchObject([missing]);
-    expect(await problemsOf("west/1")).toMatchObject([{ kind: "no standby", about: "west" }, missing]);
+    await eventually(async () => {
+      expect(await problemsOf("east/1")).toMatchObject([missing]);
+      expect(await problemsOf("west/1")).toMatchObject([{ kind: "no standby", about: "west" }, missing]);
+    });
   });
 
   test("a region without a running server is reported as unreachable", async () => {
     await world.member("west/1").kill();
-    await world.member("east/1").process.logged(/Region "west" cannot be reached/, 20_000);
+    await eventually(
+      () => expect(world.member("east/1").log).toMatch(/Region "west" cannot be reached/),
+      20_000,
+    );
     await shows("east/2", 'isthmus_region_up{region="west",own_region="east"} 0');
     await scrapeAll("east: region down");
-    expect((await ask("east/1")).regions).toMatchObject({ west: { state: "down" } });
-    expect(await problemsOf("east/1")).toMatchObject([{ kind: "region down", about: "west" }]);
+    await eventually(async () => {
+      expect((await ask("east/1")).regions).toMatchObject({ west: { state: "down" } });
+      expect(await problemsOf("east/1")).toMatchObject([{ kind: "region down", about: "west" }]);
+    });
   });
 
   testUnless(

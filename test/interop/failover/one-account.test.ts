@@ -19,7 +19,7 @@ import { loginOf } from "../../lab/topology/description.ts";
 import { withUsers } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { rejectionOf, until } from "../../lab/wait.ts";
+import { eventually, rejectionOf, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -99,7 +99,9 @@ describeWith("a pair with a hostile leaf node in one of two accounts", ["2.15"],
     }
     const { active, servers } = pair();
     for (const server of servers)
-      expect(await problemsOfKind(server, "yields damped")).toMatchObject([{ about: 'account "APP"' }]);
+      await eventually(async () =>
+        expect(await problemsOfKind(server, "yields damped")).toMatchObject([{ about: 'account "APP"' }]),
+      );
     const end = performance.now() + 3 * DEGRADED_MILLIS;
     await closeActive("the attack has lasted", () => performance.now() > end);
     await otherAccountFlows();

@@ -21,7 +21,7 @@ import {
 } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -57,9 +57,7 @@ async function readiness({ monitorUrl }: Member): Promise<string> {
 }
 
 async function says(server: Member, text: RegExp): Promise<void> {
-  await until(`${server.name} says ${text}`, async () => text.test(await readiness(server)), 15_000).catch(
-    async () => expect(await readiness(server)).toMatch(text),
-  );
+  await eventually(async () => expect(await readiness(server), server.name).toMatch(text), 15_000);
 }
 
 const isReady = (server: Member) => says(server, /^ok$/);
@@ -244,7 +242,8 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
         code: 0,
       });
     await world.member("EAST").kill();
-    for (const server of servers) await server.process.logged(/Error trying to connect as leafnode/, 10_000);
+    for (const server of servers)
+      await eventually(() => expect(server.log).toMatch(/Error trying to connect as leafnode/), 10_000);
     expect(await Promise.all(servers.map(readiness))).toEqual(["ok", "ok"]);
     const now = await isthmus("healthcheck", "--ready", "--timeout", "1", "--url", servers[0]!.monitorUrl);
     expect(now).toMatchObject({ code: 1, out: expect.stringContaining("not connected to the cluster") });

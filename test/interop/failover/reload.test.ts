@@ -13,7 +13,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
 import { underTraffic } from "../../lab/traffic/flow.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -138,7 +138,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
   async function bySignal(name: string): Promise<void> {
     const { process, log } = world.member(name);
     process.signal("SIGHUP");
-    await process.logged(/Reloaded/, 10_000, log.length);
+    await eventually(() => expect(process.log.slice(log.length)).toMatch(/Reloaded/), 10_000);
   }
 
   async function bySystemAccount(name: string): Promise<void> {
@@ -170,7 +170,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     const { active, standby } = await roles();
     await edit(active, change);
     await failsOver(() => ask(active));
-    expect(world.member(active).log).toContain(`[WRN] Yielded to "${standby}"`);
+    await eventually(() => expect(world.member(active).log).toContain(`[WRN] Yielded to "${standby}"`));
     expect((await stateOf(standby)).region).toMatchObject({
       active: standby,
       reason: "it reloads its configuration",

@@ -16,7 +16,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { collect, serve, unique } from "../../lab/traffic/messages.ts";
-import { rejectionOf, until } from "../../lab/wait.ts";
+import { eventually, rejectionOf, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();
@@ -165,7 +165,10 @@ describeWith("the rules of a pair of sidecars", ["2.15"], () => {
     };
     const before = await counts();
     for (let i = 0; i < 1_000; i++) ends[0].publish("bulk", new Uint8Array(10_000));
-    await until("all wait", async () => (await counts()).sent >= before.sent + 1_000, WITHIN_MILLIS);
+    await eventually(
+      async () => expect((await counts()).sent).toBeGreaterThanOrEqual(before.sent + 1_000),
+      WITHIN_MILLIS,
+    );
     await setRules(active, { link, deny: ["bulk"] });
     const denied = (await counts()).refused - before.refused;
     await setRules(active, { deny: ["bulk"] });
@@ -178,13 +181,13 @@ describeWith("the rules of a pair of sidecars", ["2.15"], () => {
     const { active, standby } = pair();
     const readiness = async (query = "") => (await fetch(`${standby.monitorUrl}/readyz${query}`)).text();
     await setRules(active, { deny: ["new"] });
-    await until("it is not ready", async () => (await readiness()).includes("rules for regions differ"));
-    await until("only for its rules", async () => (await readiness("?any_rules=1")).includes('"ok"'));
+    await eventually(async () => expect(await readiness()).toContain("rules for regions differ"));
+    await eventually(async () => expect(await readiness("?any_rules=1")).toContain('"ok"'));
     const { code, err } = await isthmus("yield", "--admin", socketOf(active.name));
     expect([code, (await regionAt(active)).active]).toEqual([1, active.name]);
     expect(err).toMatch(/has different region rules.*give both servers the same rules/);
     await setRules(standby, { deny: ["new"] });
-    await until("it is ready", async () => (await readiness()).includes('"ok"'));
+    await eventually(async () => expect(await readiness()).toContain('"ok"'));
     // The active server learns the new rules from the next heartbeat.
     await until(
       "it yields",

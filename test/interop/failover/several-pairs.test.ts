@@ -9,7 +9,7 @@
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { rmSync } from "node:fs";
 import { regionOf } from "../../../src/lib/region-name.ts";
-import type { JsonObject, Member } from "../../lab/member.ts";
+import type { JsonObject } from "../../lab/member.ts";
 import { problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { Pair, regionAt } from "../../lab/scenarios/pair/pair.ts";
@@ -21,7 +21,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -109,9 +109,8 @@ function suite(west: "sidecars" | "gateways"): void {
       const { servers } = await regionAt(pair.active);
       expect(servers.map(({ name }) => name)).toEqual(pair.servers.map(({ name }) => name));
     }
-    const hasNone = async (server: Member) => (await problemsAt(server)).length === 0;
     for (const server of [...orders.servers, ...billing.servers])
-      await until(`${server.name} lists no problem`, () => hasNone(server), WITHIN_MILLIS);
+      await eventually(async () => expect(await problemsAt(server)).toEqual([]), WITHIN_MILLIS);
   });
 
   test("a yield, a kill and a restart in one pair leave the other one alone", async () => {

@@ -15,7 +15,7 @@ import { expectKept, testSteps, usePair } from "../../lab/scenarios/pair/suite.t
 import { CABLED, socketOf, withGateways, withRemotes } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach, collect, unique } from "../../lab/traffic/messages.ts";
-import { rejectionOf, until, within } from "../../lab/wait.ts";
+import { eventually, rejectionOf, until, within } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -42,7 +42,9 @@ describeWith("a pair whose link to the other region is congested", ["2.15"], () 
   const stopped = async ({ active }: Pair): Promise<void> => {
     active.process.signal("SIGTERM");
     await until("it has stopped", () => !active.running, 30_000);
-    expect(active.log).toContain('Stopping will drop messages: the link to "WEST" has a backlog');
+    await eventually(() =>
+      expect(active.log).toContain('Stopping will drop messages: the link to "WEST" has a backlog'),
+    );
   };
 
   test.each([
@@ -79,11 +81,14 @@ describeWith("a pair whose link to the other region is congested", ["2.15"], () 
     }
     for (const numbers of received.map(({ texts }) => texts.map(Number)))
       expect(numbers.filter((number, i) => i > 0 && number <= numbers[i - 1]!)).toEqual([]);
-    await until("the loss is reported", async () => {
+    await eventually(async () => {
       const { losses = [] } = await monitor<Statusz>(standby, "statusz");
-      return losses.some(({ causes }) => causes.includes("failover"));
+      expect(losses.flatMap(({ causes }) => causes)).toContain("failover");
     });
-    if (active.running) expect(await metricsAt(active)).toMatch(/^isthmus_lost_messages\S* [1-9]/m);
+    if (active.running)
+      await eventually(async () =>
+        expect(await metricsAt(active)).toMatch(/^isthmus_lost_messages\S* [1-9]/m),
+      );
     else await active.start();
   });
 });
@@ -174,7 +179,11 @@ describeWith("a pair with two accounts", ["2.15"], () => {
       const { reason, since } = await regionAt(server);
       expect(reason).toBe("isthmus yield");
       expect(Date.parse(since)).toBeGreaterThan(before);
-      expect(server.log).toContain(`"${standby.name}" is active, no longer "${active.name}": isthmus yield`);
+      await eventually(() =>
+        expect(server.log).toContain(
+          `"${standby.name}" is active, no longer "${active.name}": isthmus yield`,
+        ),
+      );
       expect(await monitor<object>(server, "healthz")).toEqual({ status: "ok" });
     }
   });
@@ -182,9 +191,11 @@ describeWith("a pair with two accounts", ["2.15"], () => {
   testSteps(pair, [STOP]);
 
   test("the only remaining server reports that it has no standby", async () => {
-    const metrics = await metricsAt(pair().active);
-    expect(metrics).toMatch(/^isthmus_region_active\S* 1$/m);
-    expect(metrics).toMatch(/^isthmus_region_standbys\S* 0$/m);
+    await eventually(async () => {
+      const metrics = await metricsAt(pair().active);
+      expect(metrics).toMatch(/^isthmus_region_active\S* 1$/m);
+      expect(metrics).toMatch(/^isthmus_region_standbys\S* 0$/m);
+    });
     expect(await rejectionOf(pair().yield())).toMatch("409 there is no standby");
   });
 });

@@ -9,7 +9,7 @@ import { describeUnless } from "../../lab/skip.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import { World } from "../../lab/topology/world.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -124,13 +124,13 @@ describeUnless(whyNoIsthmus(), "lame duck mode under load", () => {
     });
     try {
       const isthmus = leafs.member("ISTHMUS").process;
-      await until("the leaf is at Isthmus", () => /Leafnode connection accepted/.test(isthmus.log));
+      await eventually(() => expect(isthmus.log).toMatch(/Leafnode connection accepted/));
       const [spoke, far] = [await leafs.client("EDGE"), await leafs.client("FAR")];
       const at = await collect(spoke, unique("edge"));
       await reaches(far, spoke);
       isthmus.signal("SIGUSR2");
       await until("Isthmus is gone", () => !isthmus.running, 20_000);
-      await isthmus.logged(/Leafnode connection closed: Server Shutdown/);
+      await eventually(() => expect(isthmus.log).toMatch(/Leafnode connection closed: Server Shutdown/));
       await reaches(far, spoke);
       await reaches(spoke, far);
       expect(leafs.member("EDGE").log).not.toMatch(/Parse Error|Protocol Violation/);

@@ -8,7 +8,7 @@ import { meshRegions } from "../../lab/topology/clusters.ts";
 import { againstPeers, DIRECTIONS } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { type Collector, collect, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -53,10 +53,7 @@ againstPeers(
         try {
           await away.has(500);
           await world.member(to).kill();
-          await until(
-            "the loss is noticed",
-            async () => (await outbound(world!.member(from), to)) === undefined,
-          );
+          await eventually(async () => expect(await outbound(world!.member(from), to)).toBeUndefined());
           await home.has(load.sent + 500);
           const before = away.count;
           await world.member(to).start();

@@ -9,7 +9,7 @@ import { meshRegions, startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach, collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -67,8 +67,7 @@ describe("gossip", () => {
       await allReach(await world.client("A"), await world.client("C"));
       expect(dialed()).toEqual(new Set());
       await world.startAll(names.map((name) => world!.member(name)));
-      await until("C dials the region", () => dialed().size >= names.length);
-      expect(dialed()).toEqual(new Set(names));
+      await eventually(() => expect(dialed()).toEqual(new Set(names)));
     });
   });
 

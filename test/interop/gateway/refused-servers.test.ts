@@ -11,7 +11,7 @@ import { loopback as at } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -117,7 +117,7 @@ describeUnless(why, "a refused server", () => {
           edges.map((edge, i) => edge.reload((old) => JSON.parse(swap(old, certificates[i]!, good)))),
         );
       }
-      await until("all are back", async () => (await listed()) === edges.length, BACK_MILLIS);
+      await eventually(async () => expect(await listed()).toBe(edges.length), BACK_MILLIS);
     },
   );
 
@@ -128,10 +128,9 @@ describeUnless(why, "a refused server", () => {
     const edges = await Promise.all(
       ways.map(({ dials, address }) => start("isthmus", dials(address, bad.unpinned))),
     );
-    for (const edge of edges) await edge.process.logged(/refused.*not in pinned_certs/, 10_000);
-    await until("it is the reason", async () =>
-      (await page(edges[0]!, "leafz")).includes("TLS Handshake Failure"),
-    );
+    for (const edge of edges)
+      await eventually(() => expect(edge.log).toMatch(/refused.*not in pinned_certs/), 10_000);
+    await eventually(async () => expect(await page(edges[0]!, "leafz")).toContain("TLS Handshake Failure"));
   });
 
   test.concurrent("Isthmus logs the loop for which its hub refuses it", async () => {
@@ -139,12 +138,12 @@ describeUnless(why, "a refused server", () => {
     const hub = await start("isthmus", { leafnodes: { listen }, gateway: { name: "HUB", listen: gateway } });
     const gateways = [{ name: "HUB", url: `nats://${gateway}` }];
     await start("2.15", { gateway: { name: "EDGE", listen: at(), gateways } });
-    await hub.process.logged(/Outbound gateway connection.*registered/, 10_000);
+    await eventually(() => expect(hub.log).toMatch(/Outbound gateway connection.*registered/), 10_000);
     const edge = await start("isthmus", {
       cluster: { name: "EDGE" },
       leafnodes: { remotes: [{ url: `nats://${listen}` }] },
     });
-    await edge.process.logged(/connection closed/, 10_000);
+    await eventually(() => expect(edge.log).toMatch(/connection closed/), 10_000);
     expect(edge.log.match(/(?<=connection closed: )\w+ \w+/)?.[0]).toBe("Loop Detected");
   });
 
@@ -154,8 +153,8 @@ describeUnless(why, "a refused server", () => {
     const edges = await Promise.all([1, 2, 3, 4].map(() => start("2.15", dials(address, good))));
     const { leafnodes } = listens(address, { ...good, connection_rate_limit: 1 });
     const hub = await start("isthmus", { leafnodes: { ...leafnodes, connection_rate: 2 } });
-    await until("all are in", () => count(hub, /Leafnode connection accepted/) === edges.length, 30_000);
-    expect(hub.log).toMatch(/Rejected \d+ .*connections/);
+    await eventually(() => expect(count(hub, /Leafnode connection accepted/)).toBe(edges.length));
+    await eventually(() => expect(hub.log).toMatch(/Rejected \d+ .*connections/));
   });
 
   test.concurrent.each([
@@ -168,13 +167,13 @@ describeUnless(why, "a refused server", () => {
     const began = performance.now();
     const cluster = { name: "C", listen: at(), routes: [`nats-route://u:right@${listen}`] };
     const real = await start("2.15", { server_name: "twin", cluster });
-    await until("it has tried three times", () => count(real, ATTEMPT) >= 6);
+    await eventually(() => expect(count(real, ATTEMPT)).toBeGreaterThanOrEqual(6));
     const [attempts, seconds] = [count(real, ATTEMPT), Math.ceil((performance.now() - began) / 1_000)];
     await isthmus.kill();
     // One connection of the pool, and one for the system account.
     expect(attempts).toBeLessThanOrEqual(2 * seconds);
     await isthmus.reconfigured((old) => ({ ...old, server_name: "other", cluster: own("right") }));
-    await until("it is back", async () => (await page(isthmus, "routez")).includes('"twin"'), BACK_MILLIS);
+    await eventually(async () => expect(await page(isthmus, "routez")).toContain('"twin"'), BACK_MILLIS);
   });
 });
 

@@ -9,6 +9,7 @@ import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -44,7 +45,7 @@ describeWith("a gateway URL that was listed for a while", ["isthmus", "2.15"], (
     await world.meshed();
     await list(right, wrong);
     await restart();
-    expect(await urlsAt(c)).toContain(wrong);
+    await eventually(async () => expect(await urlsAt(c)).toContain(wrong));
     await list(right);
     await restart();
     expect(await urlsAt(a)).toEqual([right]);

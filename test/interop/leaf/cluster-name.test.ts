@@ -12,7 +12,7 @@ import { dialRaw } from "../../lab/raw/raw-client.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -96,7 +96,7 @@ describeWith("a spoke without a server name", ["isthmus", "2.15"], () => {
       expect(await leafs(first)).toHaveLength(1);
 
       tap.unplug();
-      await until("the spoke is at the second hub", async () => (await leafs(second)).length === 1, 30_000);
+      await eventually(async () => expect(await leafs(second)).toHaveLength(1));
       await reaches(near, far);
       expect(spoke.log).not.toContain("Loop detected");
     },

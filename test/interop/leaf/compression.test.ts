@@ -11,6 +11,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { bodiesOf, carriesBothWays } from "../../lab/traffic/bodies.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -49,8 +50,8 @@ describeWith("a hub whose login timeout ends during the negotiation", ["isthmus"
       const spoke = world.member("SPOKE");
       const repair = stall(world.cables("SPOKE").hubs, "forth");
       await spoke.start();
-      await spoke.process.logged(/Error trying to connect/, 10_000);
-      expect(spoke.log).toMatch(/Error trying to connect.*Authentication Timeout/);
+      const firstError = () => /Error trying to connect.*/.exec(spoke.log)?.[0];
+      await eventually(() => expect(firstError()).toContain("Authentication Timeout"), 10_000);
       repair();
       await reaches(await world.client("HUB"), await world.client("SPOKE"));
     } finally {

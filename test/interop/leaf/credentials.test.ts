@@ -13,7 +13,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { acrossLeafs } from "../../lab/topology/leaf-sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -151,7 +151,7 @@ acrossLeafs((pair) => {
         "-ERR 'User Authentication Expired'",
         "-ERR 'Authorization Violation'",
       ]);
-      await until("the spoke has no link", async () => (await leafs(world!.member("SHORT"))).length === 0);
+      await eventually(async () => expect(await leafs(world!.member("SHORT"))).toEqual([]));
     });
 
   test("a leaf node over the limit of the account is rejected, and the others stay connected", async () => {

@@ -14,7 +14,7 @@ import { SIDECAR_PATHS, startPath } from "../../lab/topology/leaf-paths.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach, Collector } from "../../lab/traffic/messages.ts";
-import { rejectionOf, until } from "../../lab/wait.ts";
+import { eventually, rejectionOf, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -137,9 +137,7 @@ for (const kind of ["isthmus", "2.15"] as const) {
       const log = box.logFromNow();
       await box.edit((config) => ({ ...config, default_js_domain: { A: "west" } }));
       box.process.signal("SIGHUP");
-      await until("the change is refused", () =>
-        /cannot be changed by a reload|not supported for JsAcc/.test(log()),
-      );
+      await eventually(() => expect(log()).toMatch(/cannot be changed by a reload|not supported for JsAcc/));
     });
 
     test("applies to the global account of a server with gateways", async () => {
@@ -166,7 +164,7 @@ for (const kind of ["isthmus", "2.15"] as const) {
       const [atBox, atEdge] = await clientsOf(world, "B");
       atEdge.subscribe("$KV.b");
       if (kind === "isthmus") await allReach(atBox, atEdge);
-      else await until("a violation", () => /Violation/.test(box.log + edge.log));
+      else await eventually(() => expect(box.log + edge.log).toMatch(/Violation/));
     });
 
     test.each([
@@ -203,7 +201,9 @@ for (const kind of ["isthmus", "2.15"] as const) {
       );
       expect(await arrivals(one!)).toEqual(IN_EAST);
       expect(await arrivals(other!, ["$KV.b.k"])).toEqual(["$KV.b.k"]);
-      await until("a warning", () => /default_js_domain has no effect|Skipping Default Domain/.test(box.log));
+      await eventually(() =>
+        expect(box.log).toMatch(/default_js_domain has no effect|Skipping Default Domain/),
+      );
 
       await operator.renew(plain, { description: "renewed" });
       await box.reload((config) => ({ ...config, ...operator.config() }));

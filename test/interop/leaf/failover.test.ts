@@ -10,7 +10,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { allReach, collect, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -85,7 +85,7 @@ describeWith("Isthmus whose only hub is killed again and again", ["isthmus", "2.
     for (let round = 1; round <= 2; round++) {
       const dropped = await collect(spoke, `${stem}.dropped`);
       await world.member("HUB").kill();
-      await until("the spoke knows", async () => (await leafs(world!.member("SPOKE"))).length === 0);
+      await eventually(async () => expect(await leafs(world!.member("SPOKE"))).toEqual([]));
       dropped.unsubscribe();
       const added = await collect(spoke, `${stem}.added${round}`);
       await world.member("HUB").start();

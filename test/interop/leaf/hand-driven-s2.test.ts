@@ -11,7 +11,7 @@ import { checksum, S2_IDENTIFIER, s2Bomb, s2Chunk, s2Plain } from "../../lab/raw
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { collect, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -55,7 +55,7 @@ for (const kind of ["isthmus", "2.15"] as const) {
       links = [];
       await world?.closeClients();
       expect(world.member("HUB").running).toBe(true);
-      await until("the hub has no leaf node", async () => (await leafs(world.member("HUB"))).length === 0);
+      await eventually(async () => expect(await leafs(world.member("HUB"))).toEqual([]));
     });
     afterAll(() => world?.close());
     /** Connects and agrees on compression only, in the uncompressed mode, whose text is readable; the second

@@ -13,7 +13,7 @@ import { RawListener } from "../../lab/raw/raw-listener.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { collect, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -107,7 +107,7 @@ for (const kind of ["isthmus", "2.15"] as const) {
           await until("interest is advertised", () => advertised().length === 2);
           expect(advertised()).toEqual([`LS+ ${subject}`, `LS+ ${subject} crew 1`]);
           link.close();
-          await until("the spoke knows", async () => (await linksOf("again")).length === 0);
+          await eventually(async () => expect(await linksOf("again")).toEqual([]));
         }
       });
 

@@ -9,7 +9,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -62,16 +62,17 @@ describeWith("a cluster linked to two regions", ["isthmus", "2.15"], () => {
   test("is reported in both regions, until one connection is closed", async () => {
     await until("messages arrive twice", async () => (await arriving("C1", "C2")) === 2 * COUNT);
     const error = 'messages of cluster "C" arrive twice, also by its connection to region';
-    await until("A reports it", async () => (await reported("A")).length > 0);
-    await until("B reports it", async () => (await reported("B")).length > 0);
-    expect(await reported("A")).toEqual([`C1: ${error} "B"`]);
-    expect(await reported("B")).toEqual([`C2: ${error} "A"`]);
+    await eventually(async () => {
+      expect(await reported("A")).toEqual([`C1: ${error} "B"`]);
+      expect(await reported("B")).toEqual([`C2: ${error} "A"`]);
+    });
     const said = 'Account "$G" has links to one cluster, "C", here and in region';
-    await until("both log it", () => ["A", "B"].every((name) => world.member(name).log.includes(said)));
-    expect(world.member("A").log.split(`${said} "B"`)).toHaveLength(2);
-    expect(world.member("B").log.split(`${said} "A"`)).toHaveLength(2);
+    await eventually(() => {
+      expect(world.member("A").log.split(`${said} "B"`)).toHaveLength(2);
+      expect(world.member("B").log.split(`${said} "A"`)).toHaveLength(2);
+    });
     await world.member("C2").stop();
-    await until("A reports nothing", async () => (await reported("A")).length === 0);
-    await until("B reports nothing", async () => (await reported("B")).length === 0);
+    await eventually(async () => expect(await reported("A")).toEqual([]));
+    await eventually(async () => expect(await reported("B")).toEqual([]));
   });
 });

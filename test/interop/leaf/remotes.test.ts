@@ -11,7 +11,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { bodiesOf, carriesBothWays } from "../../lab/traffic/bodies.ts";
 import { allReach, collect, publishNumbers, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -136,7 +136,7 @@ for (const [hub, spoke, least] of [
       await until("it is refused", () => said().length > 0);
       expect(said()[0]!.line).toBe(`-ERR 'connection rejected since minimum version required is "${least}"'`);
       // The spoke gets INFO before the refusal, so it may list the link for a moment.
-      await until("the link is gone", async () => (await leafs(world!.member("SPOKE"))).length === 0);
+      await eventually(async () => expect(await leafs(world!.member("SPOKE"))).toEqual([]));
     });
   });
 }

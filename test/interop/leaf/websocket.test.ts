@@ -13,7 +13,7 @@ import { acrossLeafs, newest, startPair } from "../../lab/topology/leaf-sides.ts
 import { World } from "../../lab/topology/world.ts";
 import { bodiesOf, carriesBothWays } from "../../lab/traffic/bodies.ts";
 import { allReach, collect, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -93,7 +93,7 @@ acrossLeafs((pair) => {
     });
     await world.leafLinked({ from: "GOOD", to: "HUB" });
     await allReach(await world.client("GOOD"), await world.client("HUB", { account: "RED" }));
-    await world.member("BAD").process.logged(/Authorization Violation/i);
+    await eventually(() => expect(world!.member("BAD").log).toMatch(/Authorization Violation/i));
     expect((await leafs(world.member("HUB"))).map(({ name }) => name)).toEqual(["GOOD"]);
   });
 
@@ -102,7 +102,7 @@ acrossLeafs((pair) => {
     const subject = unique("again");
     const received = await collect(await world.client("SPOKE"), subject);
     await world.member("HUB").kill();
-    await until("the spoke knows", async () => (await leafs(world!.member("SPOKE"))).length === 0);
+    await eventually(async () => expect(await leafs(world!.member("SPOKE"))).toEqual([]));
     await world.member("HUB").start();
     await world.linked();
     const hub = await world.client("HUB");

@@ -7,7 +7,7 @@ import { seededBytes } from "../../lab/seed.ts";
 import type { Description } from "../../lab/topology/description.ts";
 import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -52,7 +52,7 @@ test.concurrent.each([
   world.tap("WEST").unplug();
   await publish(600);
   const server = world.member("EAST");
-  await until("the link is given up", () => server.log.includes("pending bytes on close"), 30_000);
+  await eventually(() => expect(server.log).toContain("pending bytes on close"));
 
   const counted = (family: string, labels = "") =>
     countedAt([server], new RegExp(`^isthmus_${family}dropped_messages_total\\{.*${labels}`));
@@ -61,7 +61,9 @@ test.concurrent.each([
     await counted(`${kind}_`, '"unconfirmed"'),
   ];
   expect(Math.min(closed, unconfirmed)).toBeGreaterThan(200);
-  expect(server.log).toContain(`${closed} messages not sent, ${unconfirmed} not acknowledged`);
+  await eventually(() =>
+    expect(server.log).toContain(`${closed} messages not sent, ${unconfirmed} not acknowledged`),
+  );
   expect(await counted(`${kind}_`)).toBe(closed + unconfirmed);
   expect(await counted(`${kind}_traffic_class_`)).toBe(closed + unconfirmed);
   expect(await counted("", `kind="${kind}"`)).toBe(closed);

@@ -8,6 +8,7 @@ import type { Description } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -61,7 +62,7 @@ for (const kind of ["2.15", "isthmus"] as const) {
           await received.has(FITTING_COUNT);
 
           await freezeAndPublish(OVERFLOWING_COUNT);
-          await server.logged(/Slow Consumer \(Write Deadline\)/);
+          await eventually(() => expect(server.log).toMatch(/Slow Consumer \(Write Deadline\)/));
         } finally {
           frozen.signal("SIGCONT");
           await world.close();

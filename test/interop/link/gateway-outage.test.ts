@@ -13,7 +13,7 @@ import { meshRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
 import { losesNothing } from "../../lab/traffic/outage.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -68,9 +68,9 @@ test("almost no interest is sent again after an outage, although the regions hav
   const told = all.tap("WEST").bytes("back");
   expect(told).toBeGreaterThan(500_000);
   for (const name of NAMES) all.tap(name).sever();
-  await until("the region is disconnected", async () => (await remoteOf(all)).state !== "connected");
+  await eventually(async () => expect((await remoteOf(all)).state).not.toBe("connected"));
   for (const name of NAMES) all.tap(name).restore();
-  await until("the link is back", async () => (await remoteOf(all)).resumptions === 1);
+  await eventually(async () => expect((await remoteOf(all)).resumptions).toBe(1));
   await reaches(near!, far!);
   expect(all.tap("WEST").bytes("back") - told).toBeLessThan(20_000);
 });

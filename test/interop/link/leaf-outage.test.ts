@@ -16,7 +16,7 @@ import { testUnless } from "../../lab/skip.ts";
 import { World } from "../../lab/topology/world.ts";
 import { collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
 import { losesNothing } from "../../lab/traffic/outage.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -57,12 +57,12 @@ async function remoteOf(all: World): Promise<{ state: string; resumptions?: numb
 
 async function away(all: World): Promise<void> {
   all.tap("HUB").sever();
-  await until("the hub is disconnected", async () => (await remoteOf(all)).state !== "connected");
+  await eventually(async () => expect((await remoteOf(all)).state).not.toBe("connected"));
 }
 
 async function back(all: World): Promise<void> {
   all.tap("HUB").restore();
-  await until("the link is resumed", async () => (await remoteOf(all)).resumptions === 1, 20_000);
+  await eventually(async () => expect((await remoteOf(all)).resumptions).toBe(1), 20_000);
 }
 
 test("messages in both directions arrive once and in order although the link is disconnected", async () => {
@@ -168,9 +168,8 @@ test("a leaf node with a wrong password learns why it is refused", async () => {
     links: [{ from: "EDGE", to: "HUB", account: "APP", login: "APP-user:wrong" }],
   });
   const all = world;
-  await until("it is refused", async () => "last_error" in (await remoteOf(all)));
   const expected = { reason: "Authentication Failure", last_error: "'Authorization Violation'" };
-  expect(await remoteOf(all)).toMatchObject(expected);
+  await eventually(async () => expect(await remoteOf(all)).toMatchObject(expected));
 });
 
 test("a leaf node that reaches only another server of the hub's cluster continues there, without a loop", async () => {

@@ -14,7 +14,7 @@ import { describeUnless } from "../../lab/skip.ts";
 import type { Description } from "../../lab/topology/description.ts";
 import { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { type Site, Wan, whyNoWan } from "../../lab/wan/wan.ts";
 
 setDefaultTimeout(90_000);
@@ -149,7 +149,7 @@ describeUnless(missing, "on a packet network", () => {
     await until("the alarm arrives", () => received.bytesBeforeAlarm > 0);
     // Less than half of what was offered had been delivered when the alarm was published.
     expect(received.bytesBeforeAlarm).toBeLessThan(0.75 * offeredBytes);
-    await until(`the link uses ${algorithm}`, async () => (await algorithmsOf(east)).includes(algorithm));
+    await eventually(async () => expect(await algorithmsOf(east)).toContain(algorithm));
     expect(await kindsOf(east)).not.toContain("no progress");
     expect(east.log).not.toContain("Stale Connection");
 
@@ -168,10 +168,10 @@ describeUnless(missing, "on a packet network", () => {
       return gateways("isthmus", { traffic_classes: SHORT_LIVED })(sites);
     });
     const stop = link.offer(600 * KIB);
-    await until("it is named", async () => (await kindsOf(link.east)).includes(kind), 40_000);
+    await eventually(async () => expect(await kindsOf(link.east)).toContain(kind), 40_000);
     expect((await kindsOf(link.east)).filter((each) => each !== "link too slow")).toEqual([kind]);
     stop();
-    await until("it is gone", async () => !(await kindsOf(link.east)).includes(kind), 40_000);
+    await eventually(async () => expect(await kindsOf(link.east)).not.toContain(kind), 40_000);
   });
 
   test.concurrent("a system that refuses BBR is logged once, and is a problem when lost packets slow it", async () => {
@@ -184,8 +184,8 @@ describeUnless(missing, "on a packet network", () => {
     expect(await kindsOf(east)).toEqual([]);
     lose(link.sites.east, 0.02);
     link.offer(600 * KIB);
-    await until("it is named", async () => (await kindsOf(east)).includes("packet loss"), 40_000);
-    expect(east.log.match(/does not allow BBR/g)).toHaveLength(1);
+    await eventually(async () => expect(await kindsOf(east)).toContain("packet loss"), 40_000);
+    await eventually(() => expect(east.log.match(/does not allow BBR/g)).toHaveLength(1));
   });
 
   test.concurrent.each(["isthmus", "2.15"] as const)(
@@ -196,7 +196,7 @@ describeUnless(missing, "on a packet network", () => {
       const isUp = async () => (await monitor<Gatewayz>(east, "/gatewayz")).regions?.["west"]?.state === "up";
       const repair = mtuBlackHole(link.sites.east);
       link.offer(40 * KIB);
-      await until("it is named", async () => (await kindsOf(east)).includes("no progress"), 40_000);
+      await eventually(async () => expect(await kindsOf(east)).toContain("no progress"), 40_000);
       expect(await kindsOf(east), east.log).toEqual(["no progress"]);
       // Also while one session ends and the next one begins.
       const end = kind === "isthmus" ? "resumed, but nothing was acknowledged within 5 s" : "Write Deadline";

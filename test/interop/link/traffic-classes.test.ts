@@ -9,7 +9,7 @@ import { meshRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -83,16 +83,14 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
         .find((one) => one.startsWith(`isthmus_gateway_traffic_class_dropped_messages_total{${of}}`));
       return Number(line?.split(" ").at(-1) ?? 0);
     };
-    await until(
-      "each message arrives or is counted",
-      async () => logs.count() + (await dropped()) === 1_500,
-      60_000,
-    );
+    await eventually(async () => expect(logs.count() + (await dropped())).toBe(1_500), 60_000);
     expect(await dropped()).toBeGreaterThan(0);
-    const { problems } = (await (await fetch(`${monitorUrl}/healthz?details=1`)).json()) as {
-      problems: object[];
-    };
-    expect(problems).toMatchObject([{ kind: "link too slow", about: "PEER", code: "Link Too Slow" }]);
+    await eventually(async () => {
+      const { problems } = (await (await fetch(`${monitorUrl}/healthz?details=1`)).json()) as {
+        problems: object[];
+      };
+      expect(problems).toMatchObject([{ kind: "link too slow", about: "PEER", code: "Link Too Slow" }]);
+    });
     const { outbound_gateways: out } = (await (await fetch(`${monitorUrl}/gatewayz`)).json()) as {
       outbound_gateways: Record<string, object>;
     };
@@ -102,6 +100,8 @@ describeWith("a slow link to a nats-server", ["isthmus", "2.15"], () => {
         { traffic_class: "logs", account: "TWO", cause: "max_pending", msgs: await dropped() },
       ],
     });
-    expect(regions.member("ISTHMUS").log).toContain("The link cannot keep up: dropping messages");
+    await eventually(() =>
+      expect(regions.member("ISTHMUS").log).toContain("The link cannot keep up: dropping messages"),
+    );
   });
 });

@@ -17,7 +17,7 @@ import { withRemotes } from "../../lab/topology/sidecars.ts";
 import { type Sites, WanWorld, whyNoWanWorld } from "../../lab/topology/wan-world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { allReach, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import type { Site } from "../../lab/wan/wan.ts";
 
 guardProcesses();
@@ -86,8 +86,10 @@ async function clients() {
 }
 
 async function reported(...kinds: string[]): Promise<void> {
-  const isListed = async () => `${(await problemsAt(sidecar)).map(({ kind }) => kind)}` === `${kinds}`;
-  await until(`the problems are [${kinds}]`, isListed, 20_000);
+  await eventually(
+    async () => expect((await problemsAt(sidecar)).map(({ kind }) => kind)).toEqual(kinds),
+    20_000,
+  );
 }
 
 describeUnless(missing, "a region that only dials out", () => {

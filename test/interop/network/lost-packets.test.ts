@@ -8,7 +8,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { seededBytes } from "../../lab/seed.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { WanWorld, whyNoWanWorld } from "../../lab/topology/wan-world.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 guardProcesses();
 const missing = whyNoWanWorld();
@@ -23,13 +23,12 @@ function lowerMtu({ west }: WanWorld): void {
 
 /** Waits until east's status has a problem that matches, or without a pattern until it has none. */
 async function status({ world }: WanWorld, pattern?: RegExp): Promise<void> {
-  const isShown = async (): Promise<boolean> => {
+  await eventually(async () => {
     const { problems } = await monitor<Statusz>(world.member("east"), "statusz");
     const texts = problems.map(({ kind, reason, remedy }) => `${kind}: ${reason}; ${remedy}`);
-    if (pattern === undefined ? texts.length === 0 : texts.some((text) => pattern.test(text))) return true;
-    throw new Error(texts.join("\n"));
-  };
-  await until(`the status shows ${pattern ?? "no problem"}`, isShown, 60_000);
+    if (pattern === undefined) expect(texts).toEqual([]);
+    else expect(texts).toContainEqual(expect.stringMatching(pattern));
+  }, 60_000);
 }
 
 async function largeMessagesPass(regions: WanWorld, count: number, everyMillis: number): Promise<void> {

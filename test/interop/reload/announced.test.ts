@@ -6,7 +6,7 @@ import type { Json, JsonObject, Kind, Member } from "../../lab/member.ts";
 import { loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
-import { DEADLINE_MILLIS } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -37,10 +37,8 @@ async function accepts(server: Member, config: JsonObject): Promise<boolean> {
   await server.edit(() => config);
   const from = server.log.length;
   server.process.signal("SIGHUP");
-  await server.process.logged(
-    /Reloaded (server )?configuration|Reload failed|Failed to reload/,
-    DEADLINE_MILLIS,
-    from,
+  await eventually(() =>
+    expect(server.log.slice(from)).toMatch(/Reloaded (server )?configuration|Reload failed|Failed to reload/),
   );
   return /Reloaded (server )?configuration/.test(server.log.slice(from));
 }

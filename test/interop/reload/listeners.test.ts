@@ -15,7 +15,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
-import { until, within } from "../../lab/wait.ts";
+import { eventually, until, within } from "../../lab/wait.ts";
 
 /** Time for an expected refusal: enough on a busy machine, and less than a login may take. */
 const REFUSAL_MILLIS = 1_500;
@@ -166,8 +166,10 @@ describeUnless(whyNoIsthmus() ?? why, "listeners that change", () => {
     await until("the links are up", linked);
     expect(await isthmus.reload(speaking(one))).toContain("Reloaded");
     await within("who speaks in clear is cut", clear.closed(), 5_000);
-    const cut = isthmus.log.match(/[a-z]id(?=:\d+ - Closed after the reload: TLS is required now)/g);
-    expect(cut?.sort()).toEqual(["cid", "gid", "gid", "lid", "lid"]);
+    await eventually(() => {
+      const cut = isthmus.log.match(/[a-z]id(?=:\d+ - Closed after the reload: TLS is required now)/g);
+      expect(cut?.sort()).toEqual(["cid", "gid", "gid", "lid", "lid"]);
+    });
     const files = { caFile: String(one["ca_file"]), handshakeFirst: true };
     const bare = await client(at.client, { tls: files });
     for (const which of [...LISTENERS, "https"] as const) {
@@ -246,11 +248,12 @@ describeUnless(whyNoIsthmus() ?? why, "listeners that change", () => {
     expect(await upgrade(moved.webSocket, "https://a.example")).toBe(101);
     await isthmus.reload(({ websocket: _, ...config }) => ({ ...config, debug: true }));
     expect(await upgrade(moved.webSocket)).toBe(0);
-    expect(isthmus.log).toContain('{"level":"info","message":"Reloaded configuration: ');
+    await eventually(() =>
+      expect(isthmus.log).toContain('{"level":"info","message":"Reloaded configuration: '),
+    );
     await end();
-    const file = isthmus.process.logged(/configuration not changed: .*no-such/);
     await Promise.all([
-      file,
+      eventually(() => expect(isthmus.log).toMatch(/configuration not changed: .*no-such/)),
       isthmus.reload((config) => ({ ...config, log_file: join(dir, "no-such", "x.log") })),
     ]);
     await reloadInto(logFile);

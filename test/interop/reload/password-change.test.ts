@@ -13,6 +13,7 @@ import { describeUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -41,7 +42,7 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "a password is changed in it
     const { process } = world.member(region);
     const from = process.log.length;
     await write(region, password, other);
-    await process.logged(/Reloaded configuration/, 20_000, from);
+    await eventually(() => expect(process.log.slice(from)).toMatch(/Reloaded configuration/), 20_000);
   }
 
   /** Connects a client to each region. */
@@ -95,9 +96,13 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "a password is changed in it
     await reaches(east, west);
     // The regions log in with the new password at once.
     for (const [at, region] of REGIONS.entries())
-      await world
-        .member(region)
-        .process.logged(/Connection to gateway .* logged in again/, 20_000, froms[at]);
+      await eventually(
+        () =>
+          expect(world.member(region).log.slice(froms[at])).toMatch(
+            /Connection to gateway .* logged in again/,
+          ),
+        20_000,
+      );
     const gateways = await connections();
     for (const region of REGIONS) await change(region, ...third);
     expect(await connections()).toBe(gateways);
@@ -118,7 +123,10 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "a password is changed in it
     await change("EAST", "next", "next");
     const west = world.member("WEST");
     await west.restart();
-    await west.process.logged(/Error connecting to gateway "EAST" .*Authorization Violation/, 20_000);
+    await eventually(
+      () => expect(west.log).toMatch(/Error connecting to gateway "EAST" .*Authorization Violation/),
+      20_000,
+    );
     expect(world.member("EAST").log).not.toContain("Reload failed");
   });
 
@@ -131,13 +139,22 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "a password is changed in it
     const { process } = world.member("EAST");
     const from = process.log.length;
     await change("EAST", "later", "next");
-    await process.logged(/Error connecting to gateway "WEST" .*Authorization Violation/, 20_000, from);
+    await eventually(
+      () =>
+        expect(process.log.slice(from)).toMatch(
+          /Error connecting to gateway "WEST" .*Authorization Violation/,
+        ),
+      20_000,
+    );
     expect(await connections()).toBe(before);
     const health = await fetch(`${world.member("EAST").monitorUrl}/healthz?details=1`);
     expect(((await health.json()) as { problems?: object[] }).problems ?? []).toEqual([]);
     await reaches(east, west);
     await change("WEST", "later", "next");
-    await process.logged(/Connection to gateway "WEST" logged in again/, 20_000, from);
+    await eventually(
+      () => expect(process.log.slice(from)).toMatch(/Connection to gateway "WEST" logged in again/),
+      20_000,
+    );
     expect(await connections()).toBe(before);
     await reaches(east, west);
   });

@@ -11,7 +11,7 @@ import { startRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -119,7 +119,10 @@ describeUnless(whyNoIsthmus(), "Isthmus between two nats-servers", () => {
     expect(said).toContain("removed gateway.gateways[C]");
     await until("C is gone", async () => !("C" in (await gatewayz(isthmus)).outbound_gateways));
     const from = world.member("C").log.length;
-    await world.member("C").process.logged(/Connection to gateway "A" rejected/, 10_000, from);
+    await eventually(
+      () => expect(world.member("C").log.slice(from)).toMatch(/Connection to gateway "A" rejected/),
+      10_000,
+    );
     expect(Object.keys((await gatewayz(isthmus)).outbound_gateways)).toEqual(["B"]);
   });
 

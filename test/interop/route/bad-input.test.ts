@@ -12,7 +12,7 @@ import { ACCOUNT, startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { rejectionOf, until } from "../../lab/wait.ts";
+import { eventually, rejectionOf, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -64,7 +64,7 @@ describeWith(
         "set the same cluster.name on both servers",
         "give each server its own server_name",
       ])
-        await until(advice, () => world.member("M", OWN).log.includes(advice));
+        await eventually(() => expect(world.member("M", OWN).log).toContain(advice));
       await until("the pool is complete", async () => (await routez()).routes.length >= POOL);
       expect((await routez()).routes.map(({ remote_name }) => remote_name)).toEqual(Array(POOL).fill("M2"));
     });
@@ -83,11 +83,11 @@ describeWith(
         return { ...config, cluster: { ...cluster, routes: [...(cluster["routes"] as string[]), url] } };
       });
       const advice = "is not a route port: use the other server's cluster.port";
-      await until(advice, () => world.member("M", OWN).log.includes(advice));
+      await eventually(() => expect(world.member("M", OWN).log).toContain(advice));
       const servers = `127.0.0.1:${world.wiring.site("M").ports[OWN]!.route}`;
       await rejectionOf(connect({ servers, maxReconnectAttempts: 0, timeout: 5_000 }));
-      await until("the log has the client", () =>
-        world.member("M", OWN).log.includes("attempted to connect to route port"),
+      await eventually(() =>
+        expect(world.member("M", OWN).log).toContain("attempted to connect to route port"),
       );
       await rightOnesReach();
     });
@@ -99,7 +99,7 @@ describeWith(
         return { ...config, cluster: { ...(config["cluster"] as JsonObject), routes } };
       });
       const closed = new RegExp(`${address} - rid:.* closed`);
-      await until("the route is closed", () => closed.test(world.member("M", FOREIGN).log));
+      await eventually(() => expect(world.member("M", FOREIGN).log).toMatch(closed));
       await rightOnesReach();
     });
 
@@ -107,7 +107,7 @@ describeWith(
       await until("the pool is complete", async () => (await routez()).routes.length >= POOL);
       const log = world.member("M", OWN).logFromNow();
       const thaw = freeze(world.member("M", RIGHT));
-      await until("the route is closed", () => log().split("closed: Stale Connection").length > POOL);
+      await eventually(() => expect(log().split("closed: Stale Connection").length).toBeGreaterThan(POOL));
       expect((await routez()).routes).toEqual([]);
       thaw();
       await rightOnesReach();

@@ -10,7 +10,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { ACCOUNT, startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach, collect, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -84,7 +84,7 @@ for (const [acceptor, dialer] of PAIRS) {
       try {
         // Isthmus has one level of compression, and shows it as s2_fast.
         const shown = [acceptor, dialer].map((kind, at) => (kind === "isthmus" ? "s2_fast" : modes[at]!));
-        expect(await Promise.all(world.members().map(modeOf))).toEqual(shown);
+        await eventually(async () => expect(await Promise.all(world.members().map(modeOf))).toEqual(shown));
         for (const way of ["back", "forth"] as const) {
           const [from, to] = way === "back" ? clients : clients.toReversed();
           const subject = unique("text");

@@ -8,7 +8,7 @@ import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { differences } from "../monitoring/differences.ts";
 
 setDefaultTimeout(60_000);
@@ -53,19 +53,21 @@ describeWith("monitoring in a cluster", ["isthmus", "2.15"], () => {
   });
 
   test("/routez lists the other servers, their subjects and messages", async () => {
-    const { num_routes, routes } = (await shown(own, "/routez?subs=1")) as Routez;
-    // Three in the pool to each, and one for the system account.
-    expect(num_routes).toBe(8);
-    const seen = routes.filter(({ subscriptions_list = [] }) => subscriptions_list.includes(subject));
-    expect(seen.map(({ remote_name }) => remote_name).sort()).toEqual(
-      [1, 2].map((index) => world.member("M", index).name),
-    );
-    for (const { subscriptions_list = [], in_msgs, out_msgs } of seen) {
-      expect(subscriptions_list.filter((listed) => listed === subject)).toHaveLength(2);
-      expect(Math.min(in_msgs, out_msgs)).toBeGreaterThan(0);
-    }
-    const metrics = await metricsAt(own);
-    expect(metrics).toContain('\nisthmus_connections{kind="route"} 8\n');
+    await eventually(async () => {
+      const { num_routes, routes } = (await shown(own, "/routez?subs=1")) as Routez;
+      // Three in the pool to each, and one for the system account.
+      expect(num_routes).toBe(8);
+      const seen = routes.filter(({ subscriptions_list = [] }) => subscriptions_list.includes(subject));
+      expect(seen.map(({ remote_name }) => remote_name).sort()).toEqual(
+        [1, 2].map((index) => world.member("M", index).name),
+      );
+      for (const { subscriptions_list = [], in_msgs, out_msgs } of seen) {
+        expect(subscriptions_list.filter((listed) => listed === subject)).toHaveLength(2);
+        expect(Math.min(in_msgs, out_msgs)).toBeGreaterThan(0);
+      }
+      const metrics = await metricsAt(own);
+      expect(metrics).toContain('\nisthmus_connections{kind="route"} 8\n');
+    });
   });
 
   test("/accstatz counts the messages of an account over routes as the nats-server does", async () => {
@@ -92,14 +94,13 @@ describeWith("monitoring in a cluster", ["isthmus", "2.15"], () => {
     for (let i = 0; i < 50; i++) clients[0]!.publish(counted, "0123456789");
     for (let i = 0; i < 30; i++) clients[1]!.publish(counted, "01234");
     await until("all are there", () => heard.every(({ count }) => count === 80));
-    await until("all are counted", async () => {
+    await eventually(async () => {
       const after = await Promise.all(members.map(flowsOf));
       const grown = after.map((flows, at) => flows.map((count, i) => count - before[at]![i]!));
       expect(grown).toEqual([
         [100, 1_000, 30, 150],
         [60, 300, 50, 500],
       ]);
-      return true;
     });
   });
 });

@@ -12,7 +12,7 @@ import { accountsOf, loginOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -87,8 +87,8 @@ for (const kind of KINDS) {
       const heard = await Promise.all(all.map((client) => collect(client, "moved")));
       const [first, real, last] = world.members("M");
       for (const member of [first!, last!]) await member.reload(own);
-      await until("the log has advice", () =>
-        first!.log.includes("set the same cluster.accounts and system_account on both servers"),
+      await eventually(() =>
+        expect(first!.log).toContain("set the same cluster.accounts and system_account on both servers"),
       );
       await real!.reload(own);
       let round = 0;
@@ -120,7 +120,10 @@ describeWith("an account in cluster.accounts of only the server that is dialed",
     try {
       const lost = `Messages of account "${DEDICATED}" are lost`;
       const members = [world.member("OURS", 0), world.member("THEIRS", 2)];
-      await until("both logs name it", () => members.every(({ log }) => log.includes(lost)), 15_000);
+      await eventually(
+        () => expect(members.map(({ log }) => log)).toEqual(members.map(() => expect.stringContaining(lost))),
+        15_000,
+      );
       expect(world.member("SAME", 1).log).not.toContain("are lost");
     } finally {
       await world.close();

@@ -11,7 +11,7 @@ import { startRegions, startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, publishNumbers, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -78,8 +78,10 @@ describeWith("a cluster of three servers beside a region", ["isthmus", "2.15"], 
 
   test("the region is up for each server, also for one to which it has no connection", async () => {
     for (const index of [0, 2]) {
-      const { regions } = await monitor<Gatewayz>(world.member("M", index), "/gatewayz");
-      expect(regions).toEqual({ R: { state: "up", configured: false, gateways: ["R"] } });
+      await eventually(async () => {
+        const { regions } = await monitor<Gatewayz>(world.member("M", index), "/gatewayz");
+        expect(regions).toEqual({ R: { state: "up", configured: false, gateways: ["R"] } });
+      });
     }
   });
 
@@ -118,13 +120,11 @@ describeWith("a box in a cluster whose nats-servers have no gateways", ["isthmus
     });
     const listed = async () =>
       (await problemsAt(world.member("M"))).filter(({ kind }) => kind === "server without gateways");
-    // A new route may still be replaced by its duplicate, so a second request could miss a server.
-    const problems = await until("both are listed", async () => {
-      const all = await listed();
-      return all.length === 2 && all;
+    await eventually(async () => {
+      const problems = await listed();
+      expect(problems.map(({ about }) => about).toSorted()).toEqual(["M2", "M3"]);
+      expect(problems[0]!.remedy).toContain("sidecars");
     });
-    expect(problems.map(({ about }) => about).toSorted()).toEqual(["M2", "M3"]);
-    expect(problems[0]!.remedy).toContain("sidecars");
     for (const at of [1, 2]) {
       await world.member("M", at).stop();
       await world.member("M", at).reconfigured((config) => ({ ...config, gateway: gateway() }));

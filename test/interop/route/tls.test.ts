@@ -13,7 +13,7 @@ import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -65,8 +65,8 @@ describeWith("routes with TLS", ["isthmus", "2.15"], () => {
       const cluster = settings["cluster"] as { tls: JsonObject };
       return { ...settings, cluster: { ...cluster, tls: { ...cluster.tls, ca_file: other.certificate } } };
     });
-    await until("all routes are closed", () => {
-      return member.log.slice(from).match(/Closed after the reload: the CA/g)?.length === count;
-    });
+    await eventually(() =>
+      expect(member.log.slice(from).match(/Closed after the reload: the CA/g)).toHaveLength(count),
+    );
   });
 });

@@ -11,7 +11,7 @@ import { descriptionOf, SMALLEST, socketOf, withGateways, withLogin } from "../.
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(180_000);
 guardProcesses();
@@ -154,14 +154,13 @@ async function standby(): Promise<string> {
 }
 
 function shown(pattern: RegExp, code: number): Promise<string> {
-  const ask = async (): Promise<string> => {
+  return eventually(async () => {
     await Bun.sleep(500);
     const told = await isthmus("status", "--admin", socketOf("east/2"));
     expect(told.out).toMatch(pattern);
     expect(told.code, told.out).toBe(code);
     return told.out;
-  };
-  return until(`isthmus status shows ${pattern}`, ask, 60_000);
+  }, 60_000);
 }
 
 describeWith("isthmus status in east says of west that", ["isthmus", "2.15"], () => {

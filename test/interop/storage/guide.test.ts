@@ -19,7 +19,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNo } from "../../lab/skip.ts";
 import { findTool } from "../../lab/tools/find.ts";
 import { allReach, collect } from "../../lab/traffic/messages.ts";
-import { rejectionOf, until } from "../../lab/wait.ts";
+import { eventually, rejectionOf, until } from "../../lab/wait.ts";
 import { Device, losesNothing, serveCallout, usesEverything } from "./applications.ts";
 
 setDefaultTimeout(400_000);
@@ -183,7 +183,7 @@ describeUnless(whyNoPages() ?? whyNo("nsc", findTool("nsc")), "a storage server"
     const inWest = { client: await site.client("nats-2.west", login), domain: "east" };
     await Promise.all([atBox, inWest].map(usesEverything));
     await losesNothing(atBox, inWest, [() => site.restart("gw-1.east"), () => site.restart(STORE)]);
-    expect(await site.status("gw-1.east")).toMatch(HEALTHY);
+    await eventually(async () => expect(await site.status("gw-1.east")).toMatch(HEALTHY));
 
     await site.stage.stop(STORE);
     await allReach(atBox.client, inWest.client);
@@ -191,6 +191,8 @@ describeUnless(whyNoPages() ?? whyNo("nsc", findTool("nsc")), "a storage server"
     const statusz = `http://${site.stage.address("gw-1.east.example.com:8222").replace(/^[^:]*/, "127.0.0.1")}/statusz`;
     const isReported = async () => (await (await fetch(statusz)).text()).includes("edge missing");
     await until("the box misses the storage server", () => Bun.sleep(500).then(isReported), 120_000);
-    expect(await site.status("gw-1.east")).toMatch(/^1 problem\b.*edge missing.*store-1/s);
+    await eventually(async () =>
+      expect(await site.status("gw-1.east")).toMatch(/^1 problem\b.*edge missing.*store-1/s),
+    );
   });
 });

@@ -8,7 +8,7 @@ import { loopback as at, freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -84,7 +84,7 @@ describeUnless(whyNoIsthmus() ?? why, "a server that is dialed by its address", 
     const log = await dial(authority.tls("own"), tls);
     for (const dialed of ["to gateway", "to route", "as leafnode.*\\): TLS", "as leafnode.*\\): dial"]) {
       const line = new RegExp(`connect ${dialed}.*${error}`);
-      await until(line.source, () => line.test(log()));
+      await eventually(() => expect(log()).toMatch(line));
     }
     expect(CONNECTED.filter((line) => log().includes(line))).toEqual([]);
   });

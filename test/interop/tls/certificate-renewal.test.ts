@@ -13,6 +13,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -97,18 +98,25 @@ describeUnless(why, "certificates that are renewed", () => {
     const all = ["client", "gateway", "leaf", "websocket", "https"] as const;
     for (const which of all) expect([which, await shown(at[which])]).toEqual([which, "old"]);
     put(made.renewed);
-    await isthmus.process.logged(
-      /TLS of clients, gateways, .*websocket: renewed from disk, expires at 20/,
+    await eventually(
+      () =>
+        expect(isthmus.log).toMatch(
+          /TLS of clients, gateways, .*websocket: renewed from disk, expires at 20/,
+        ),
       15_000,
     );
     for (const which of all) expect([which, await shown(at[which])]).toEqual([which, "renewed"]);
-    await isthmus.process.logged(/WRN\] TLS of clients, gateways, .*expires at 20\S+, in \d+ days/);
+    await eventually(() =>
+      expect(isthmus.log).toMatch(/WRN\] TLS of clients, gateways, .*expires at 20\S+, in \d+ days/),
+    );
     const from = isthmus.log.length;
     copyFileSync(String(made.old["key_file"]), live().key_file);
-    await isthmus.process.logged(
-      /ERR\] TLS of clients.*the private key does not match the certificate/,
+    await eventually(
+      () =>
+        expect(isthmus.log.slice(from)).toMatch(
+          /ERR\] TLS of clients.*the private key does not match the certificate/,
+        ),
       15_000,
-      from,
     );
     expect(await shown(at.client)).toBe("renewed");
     for (const [refused, reason] of [
@@ -117,7 +125,7 @@ describeUnless(why, "certificates that are renewed", () => {
     ] as const) {
       put(refused);
       isthmus.process.signal("SIGHUP");
-      await isthmus.process.logged(reason, 15_000, from);
+      await eventually(() => expect(isthmus.log.slice(from)).toMatch(reason), 15_000);
       expect(await shown(at.gateway)).toBe("renewed");
     }
     await Promise.all(flows.map((flow) => flow.intact()));

@@ -17,7 +17,7 @@ import { RawLink } from "../../lab/raw/raw-link.ts";
 import { describeUnless, testUnless } from "../../lab/skip.ts";
 import { findNatsCli, nats, whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
-import { until, within } from "../../lab/wait.ts";
+import { eventually, within } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -182,7 +182,7 @@ describeUnless(noCertificates, "clients with TLS", () => {
         await member.stop();
         await start(ours.tls("elsewhere", { names: "DNS:elsewhere.example.org" }));
         await refused(trusting());
-        await until("the server has noticed", async () => (await connz()).length === 0);
+        await eventually(async () => expect(await connz()).toEqual([]));
         expect(member.running).toBe(true);
       });
 
@@ -315,11 +315,14 @@ describeUnless(noCertificates, "clients with TLS", () => {
         link.send("CONNECT {}\r\nPING\r\n");
         await link.gone();
         expect(link.frames.map(({ verb }) => verb)).toEqual(["INFO"]);
-        await member.process.logged(/cid:\d+ - TLS handshake error: .*does not look like a TLS handshake/);
-        await until("it is listed as closed", async () => (await connz("&state=closed")).length > 0);
-        const entries = await connz("&state=closed");
-        expect(entries.map(({ reason }) => reason)).toContain("TLS Handshake Failure");
-        expect(entries.every((entry) => entry.tls_version === undefined)).toBe(true);
+        await eventually(() =>
+          expect(member.log).toMatch(/cid:\d+ - TLS handshake error: .*does not look like a TLS handshake/),
+        );
+        await eventually(async () => {
+          const entries = await connz("&state=closed");
+          expect(entries.map(({ reason }) => reason)).toContain("TLS Handshake Failure");
+          expect(entries.every((entry) => entry.tls_version === undefined)).toBe(true);
+        });
         await refused({});
       });
 
@@ -330,7 +333,7 @@ describeUnless(noCertificates, "clients with TLS", () => {
         await link.gone();
         expect(link.at.lost - dialedAt).toBeGreaterThan(250);
         expect(link.frames.map(({ verb }) => verb)).toEqual(["INFO"]);
-        await member.process.logged(/TLS handshake error: .*i\/o timeout/);
+        await eventually(() => expect(member.log).toMatch(/TLS handshake error: .*i\/o timeout/));
       });
 
       test("with handshake_first, plain text closes the connection, and INFO is not sent", async () => {
@@ -347,8 +350,10 @@ describeUnless(noCertificates, "clients with TLS", () => {
       test("TLS on a listener without TLS closes the connection, and the log has the reason", async () => {
         await start(null);
         await refused(trusting(undefined, true));
-        await member.process.logged(
-          kind === "isthmus" ? /TLS handshake on a port without TLS/ : /Client parser ERROR/,
+        await eventually(() =>
+          expect(member.log).toMatch(
+            kind === "isthmus" ? /TLS handshake on a port without TLS/ : /Client parser ERROR/,
+          ),
         );
         await expectHeard(await client({}));
       });

@@ -15,7 +15,7 @@ import { acceptsPlainText, acceptsTls } from "../../lab/raw/tls-caller.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import { World } from "../../lab/topology/world.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -175,7 +175,7 @@ describeUnless(why, "wrong TLS", () => {
     test.each(BAD)("with a certificate %s is rejected, and the log has the reason", async (bad) => {
       const { ca_file } = blocks.get("good")!;
       const started = await dial(blocks.get(bad)!, { ca_file: ca_file! });
-      await until("it is told", () => TOLD[bad].test(errorsOf(started.member("ISTHMUS").log)), 15_000);
+      await eventually(() => expect(errorsOf(started.member("ISTHMUS").log)).toMatch(TOLD[bad]), 15_000);
       for (const name of ["HUB", "ISTHMUS"]) expect(await leafs(started.member(name))).toEqual([]);
     });
 
@@ -184,10 +184,8 @@ describeUnless(why, "wrong TLS", () => {
       const hub = { ...blocks.get("good"), verify: true };
       const started = await dial(hub, { ca_file: ca_file! });
       const hubLog = (): string => started.member("HUB").log;
-      await until("the hub has said so", () =>
-        /didn't provide a certificate|bad certificate|TLS/i.test(hubLog()),
-      );
-      await until("Isthmus has tried", () => errorsOf(started.member("ISTHMUS").log) !== "");
+      await eventually(() => expect(hubLog()).toMatch(/didn't provide a certificate|bad certificate|TLS/i));
+      await eventually(() => expect(errorsOf(started.member("ISTHMUS").log)).not.toBe(""));
       expect(await leafs(started.member("ISTHMUS"))).toEqual([]);
     });
   });
@@ -199,7 +197,7 @@ describeUnless(why, "wrong TLS", () => {
         { name: "PEER", kind: "2.15", gateway: { tls: { ...blocks.get(bad), ca_file: ours.certificate } } },
       );
       world = started;
-      await until("it is told", () => TOLD[bad].test(errorsOf(started.member("ISTHMUS").log)), 15_000);
+      await eventually(() => expect(errorsOf(started.member("ISTHMUS").log)).toMatch(TOLD[bad]), 15_000);
       expect(await outbound(started.member("ISTHMUS"), "PEER")).toBeUndefined();
     });
   });

@@ -7,7 +7,7 @@ import { loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -30,6 +30,6 @@ describeUnless(whyNoIsthmus() ?? why, "a connection to a hub", () => {
     expect(isthmus.log).not.toContain("connection closed");
     const pinned = remote({ pinned_certs: ["a".repeat(64)] });
     await isthmus.reload((before) => ({ ...before, leafnodes: pinned }));
-    await until("it is closed", () => /Closed after the reload: .*pinned/.test(isthmus.log));
+    await eventually(() => expect(isthmus.log).toMatch(/Closed after the reload: .*pinned/));
   });
 });

@@ -12,7 +12,7 @@ import { describeUnless } from "../../lab/skip.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import { acrossLeafs, mixed, newest, startPair } from "../../lab/topology/leaf-sides.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -76,7 +76,7 @@ describeUnless(why, "a certificate without a subject", () => {
             hub: { leafnodes: { tls: { ...server, verify: true } }, websocket: { tls: server } },
             link: { scheme, remote: { tls: peer } },
           });
-          await until("the hub shows the link", async () => (await leafs(world.member("HUB"))).length === 1);
+          await eventually(async () => expect(await leafs(world.member("HUB"))).toHaveLength(1));
         });
       }
     },
