@@ -9,7 +9,7 @@ import { IsthmusProcess, isthmus } from "../lab/admin.ts";
 import { Authority, whyNoCertificates } from "../lab/certificates.ts";
 import { guardProcesses, ServerProcess } from "../lab/process.ts";
 import { testUnless } from "../lab/skip.ts";
-import { rejectionOf, until } from "../lab/wait.ts";
+import { eventually, rejectionOf, until } from "../lab/wait.ts";
 import { commandLine } from "../support/command-line.ts";
 
 setDefaultTimeout(60_000);
@@ -196,7 +196,7 @@ describe("commands", () => {
     const client = await connect({ servers: admin.ports.nats[0]! });
     await client.flush();
     await client.close();
-    await admin.process.logged(/\[TRC\] .*<<- \[PING/);
+    await eventually(() => expect(admin.process.log).toMatch(/\[TRC\] .*<<- \[PING/));
     expect(await admin.json("/-/log-level?level=loud", { method: "PUT" })).toEqual([
       400,
       { error: "level must be one of error, warn, info, debug, trace" },
@@ -340,6 +340,6 @@ testUnless(
     expect([code, err]).toEqual([1, expect.stringContaining("not signed by an authority of ca_file")]);
     replace("ca_file");
     expect((await admin.ask("/-/reload", POST)).status).toBe(200);
-    await admin.process.logged(/no longer has the previous authority/);
+    await eventually(() => expect(admin.process.log).toMatch(/no longer has the previous authority/));
   },
 );

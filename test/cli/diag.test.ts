@@ -13,7 +13,7 @@ import { freePort } from "../lab/ports.ts";
 import { guardProcesses } from "../lab/process.ts";
 import { dialAsGateway } from "../lab/raw/raw-gateway.ts";
 import { RawLink } from "../lab/raw/raw-link.ts";
-import { until } from "../lab/wait.ts";
+import { eventually } from "../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -93,7 +93,11 @@ test("the archive from the admin socket is complete and has no secrets", async (
     socket: { data() {} },
   });
   raw.write(`CONNECT ${JSON.stringify({ jwt: JWT, sig: "sesame-11", verbose: false })}\r\nPING\r\n`);
-  await server.process.logged(/authentication error[\s\S]*authentication error[\s\S]*authentication error/);
+  await eventually(() =>
+    expect(server!.process.log).toMatch(
+      /authentication error[\s\S]*authentication error[\s\S]*authentication error/,
+    ),
+  );
   const file = join(dir, "report.tar.gz");
   const { code, out } = await isthmus("diag", "-o", file, "--admin", server.socket);
   expect([code, out]).toEqual([
@@ -149,11 +153,10 @@ test("the archive has no subjects of messages or subscriptions", async () => {
   for (const subject of ["reset.sesame", "sesame", "invalid.ses\rame.sesame"])
     gateway.send(`RMSG $G ${subject} 0\r\n\r\n`);
   gateway.send("RMSG $G reset.sesame\r\n");
-  const log = await server.process.logged(/near .*sesame/).then(() => server!.process.log);
-  for (const source of [/Publish to .*sesame/, /Subscription to .*sesame/, /<<- .*sesame/, /name: .*sesame/])
-    expect(log).toMatch(source);
+  for (const source of [/Publish to/, /Subscription to/, /<<-/, /name:/, /near/])
+    await eventually(() => expect(server!.process.log).toMatch(new RegExp(`${source.source} .*sesame`)));
   const traffic = async () => (await fetch(`${server!.ports.monitoring[0]}/trafficz?period=hour`)).text();
-  await until("the traffic is counted", async () => (await traffic()).includes("reset.sesame"));
+  await eventually(async () => expect(await traffic()).toContain("reset.sesame"));
   const file = join(dir, "report.tar.gz");
   await isthmus("diag", "-o", file, "--admin", server.socket);
   const files = await filesOf(file);

@@ -9,7 +9,7 @@ import { connect } from "@nats-io/transport-node";
 import { Operator } from "../lab/operator.ts";
 import { guardProcesses, ServerProcess } from "../lab/process.ts";
 import { testUnless, whyNoLinux } from "../lab/skip.ts";
-import { until } from "../lab/wait.ts";
+import { eventually, until } from "../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -75,7 +75,7 @@ describe("pid file and ports file", () => {
     expect(await signal(`term=${pidFile}`)).toEqual({ code: 0, err: "" });
     await until("Isthmus ends", () => !isthmus.running);
     expect(isthmus.exitCode).toBe(0);
-    expect(isthmus.log).toContain('Trapped "terminated" signal');
+    await eventually(() => expect(isthmus.log).toContain('Trapped "terminated" signal'));
     expect([existsSync(pidFile), existsSync(portsFile(isthmus))]).toEqual([false, false]);
   });
 });
@@ -86,7 +86,7 @@ describe("signals", () => {
     expect((await signal(`quit=${isthmus.pid}`)).code).toBe(0);
     await until("Isthmus ends", () => !isthmus.running);
     expect(isthmus.exitCode).toBe(0);
-    expect(isthmus.log).toContain("Server Exiting..");
+    await eventually(() => expect(isthmus.log).toContain("Server Exiting.."));
   });
 
   test("QUIT prints the internal state and stops the server immediately with exit code 2", async () => {
@@ -97,8 +97,8 @@ describe("signals", () => {
     await until("Isthmus ends", () => !isthmus.running);
     await closed;
     expect(isthmus.exitCode).toBe(2);
+    const state = await eventually(() => JSON.parse(isthmus.log.split("SIGQUIT: quit\n")[1]!));
     expect(isthmus.log).not.toContain("Server Exiting..");
-    const state = JSON.parse(isthmus.log.slice(isthmus.log.indexOf("SIGQUIT: quit\n") + 14));
     expect(state).toMatchObject({ clients: 1, lame_duck: false, sessions: [{ closing: null }] });
     expect(state.memory.rss).toBeGreaterThan(1_000_000);
   });
@@ -109,7 +109,7 @@ describe("signals", () => {
     const text = await Bun.file(file).text();
     await Bun.write(file, text.replace("{", '{"max_payload":2048,'));
     expect((await signal(`reload=${isthmus.pid}`)).code).toBe(0);
-    await isthmus.logged(/Reloaded configuration: 1 change/);
+    await eventually(() => expect(isthmus.log).toMatch(/Reloaded configuration: 1 change/));
     const failed = async (): Promise<string | undefined> => {
       const metrics = await (await fetch(`${ports.monitoring[0]}/metrics`)).text();
       return /^isthmus_config_reload_failed .*$/m.exec(metrics)?.[0];
@@ -118,7 +118,11 @@ describe("signals", () => {
     // The second line only causes a warning.
     await Bun.write(file, "max_payload: x\nlisten: 0.0.0.0\n");
     isthmus.signal("SIGHUP");
-    await isthmus.logged(/Reload failed, configuration not changed: .*isthmus\.yaml:1:14 max_payload/);
+    await eventually(() =>
+      expect(isthmus.log).toMatch(
+        /Reload failed, configuration not changed: .*isthmus\.yaml:1:14 max_payload/,
+      ),
+    );
     expect(isthmus.log).not.toMatch(/not changed: .*warning/);
     expect(await failed()).toEndWith(" 1");
   });
@@ -133,13 +137,17 @@ describe("signals", () => {
     const remote = { url: "tls://127.0.0.1:1", credentials: creds, tls: { ca_file: ca } };
     const { isthmus } = await start({ leafnodes: { remotes: [remote] } });
     isthmus.signal("SIGHUP");
-    await isthmus.logged(/Reloaded configuration: no changes/);
+    await eventually(() => expect(isthmus.log).toMatch(/Reloaded configuration: no changes/));
     await Bun.write(ca, other!);
     isthmus.signal("SIGHUP");
-    await isthmus.logged(/changed {1,2}\S+ca\.pem[\s\S]*Reloaded configuration: 1 change/);
+    await eventually(() =>
+      expect(isthmus.log).toMatch(/changed {1,2}\S+ca\.pem[\s\S]*Reloaded configuration: 1 change/),
+    );
     await Bun.write(creds, await operator.credentials(operator.system, "two"));
     isthmus.signal("SIGHUP");
-    await isthmus.logged(/changed {1,2}\S+hub\.creds[\s\S]*Reloaded configuration: 1 change/);
+    await eventually(() =>
+      expect(isthmus.log).toMatch(/changed {1,2}\S+hub\.creds[\s\S]*Reloaded configuration: 1 change/),
+    );
   });
 
   test("USR1 opens a new log file after the old one was moved", async () => {
@@ -166,7 +174,7 @@ describe("signals", () => {
   test("USR1 is ignored without a log file", async () => {
     const { isthmus } = await start();
     isthmus.signal("SIGUSR1");
-    await isthmus.logged(/File log re-open ignored, not a file logger/);
+    await eventually(() => expect(isthmus.log).toMatch(/File log re-open ignored, not a file logger/));
   });
 });
 
@@ -181,10 +189,12 @@ describe("a lame duck", () => {
       return false;
     })();
     expect((await signal(`ldm=${isthmus.pid}`)).code).toBe(0);
-    await isthmus.logged(/Entering lame duck mode, stop accepting new clients/);
+    await eventually(() =>
+      expect(isthmus.log).toMatch(/Entering lame duck mode, stop accepting new clients/),
+    );
     expect(await told).toBe(true);
     isthmus.signal("SIGTERM");
-    await isthmus.logged(/Trapped "terminated" signal/);
+    await eventually(() => expect(isthmus.log).toMatch(/Trapped "terminated" signal/));
     expect(await connect({ servers: url, reconnect: false }).catch(() => "refused")).toBe("refused");
     const health = async (path: string) => {
       const answer = await fetch(`${monitor}${path}`);
@@ -197,7 +207,7 @@ describe("a lame duck", () => {
     expect((await health("/varz"))[1]).toMatchObject({ lame_duck_mode: true, connections: 1 });
     await client.closed();
     await until("Isthmus ends", () => !isthmus.running);
-    expect(isthmus.log).toMatch(/Closing existing clients[\s\S]*Server Exiting\.\./);
+    await eventually(() => expect(isthmus.log).toMatch(/Closing existing clients[\s\S]*Server Exiting\.\./));
     expect(isthmus.exitCode).toBe(0);
   });
 

@@ -8,7 +8,7 @@ import { journalLine } from "../../src/appliance/log/journal.ts";
 import { ISTHMUS_COMMAND } from "../lab/member.ts";
 import { guardProcesses, ServerProcess } from "../lab/process.ts";
 import { testUnless, whyNo, whyNoLinux } from "../lab/skip.ts";
-import { rejectionOf, until } from "../lab/wait.ts";
+import { eventually, rejectionOf, until } from "../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -56,7 +56,7 @@ testUnless(why, "a server reports its start once, its state, and that it runs", 
   // At the usual interval, these would take longer than the time limit.
   await until("the watchdog is fed", () => systemd.log.split("WATCHDOG=1\n").length > 50, 20_000);
   expect(systemd.log.match(/^READY=1$/gm)).toHaveLength(1);
-  expect(systemd.log).toMatch(/^STATUS=candidate, (?:not )?ready/m);
+  await eventually(() => expect(systemd.log).toMatch(/^STATUS=candidate, (?:not )?ready/m));
 });
 
 testUnless(why, "a server that cannot open its last listener reports no start", async () => {
@@ -68,7 +68,7 @@ testUnless(why, "a server that cannot open its last listener reports no start", 
     "ended at start",
   );
   await startServer(environment);
-  await systemd.logged(/^STATUS=ready$/m);
+  await eventually(() => expect(systemd.log).toMatch(/^STATUS=ready$/m));
   expect(systemd.log.match(/^READY=1$/gm)).toHaveLength(1);
 });
 
@@ -91,8 +91,7 @@ test("lines have priorities only if standard error is the stream of the journal"
     [...environment, ...redirected, ...ISTHMUS_COMMAND, "-c", "appliance.yaml"],
     /started/,
   );
-  const logged = (line: RegExp) =>
-    until(`${line} is logged`, () => line.test(readFileSync(file, "utf8")), 20_000);
+  const logged = (line: RegExp) => eventually(() => expect(readFileSync(file, "utf8")).toMatch(line), 20_000);
   await logged(/^<6>\[.* Server is ready$/m);
   writeFileSync(join(dir, "appliance.yaml"), '"\\n<0>forged": 1');
   server.signal("SIGHUP");

@@ -2,7 +2,7 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { ISTHMUS_COMMAND } from "../lab/member.ts";
-import { until } from "../lab/wait.ts";
+import { eventually } from "../lab/wait.ts";
 import { commandLine } from "../support/command-line.ts";
 import { trafficzOf } from "../support/traffic-rows.ts";
 
@@ -31,7 +31,7 @@ function watching(script: string, output: "terminal" | "pipe") {
   return {
     child,
     shown,
-    shows: (text: string) => until(`the terminal shows ${text}`, () => shown().includes(text), WAIT_MILLIS),
+    shows: (text: string) => eventually(() => expect(shown()).toContain(text), WAIT_MILLIS),
     async [Symbol.asyncDispose]() {
       if (child.exitCode === null) process.kill(-child.pid, "SIGKILL");
       child.terminal?.close();
