@@ -18,7 +18,7 @@ import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { findTool } from "../lab/tools/find.ts";
 import { Deployment, whyNoDeployment } from "../lab/topology/deployment.ts";
 import { allReach, collect, reaches } from "../lab/traffic/messages.ts";
-import { until } from "../lab/wait.ts";
+import { eventually, until } from "../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -352,7 +352,7 @@ testUnless(
       const [east, west] = [await client("east", "app"), await client("west", "app")];
       const provider = await client("west", "provider");
       const requests = await collect(provider, "svc");
-      await deployment.hasNoProblems("east-0");
+      await eventually(async () => expect(await deployment.findingsAt("east-0")).toEqual([]), 40_000);
       await allReach(east, west);
       // The request of east is for the service of east.
       east.publish("svc", "east");

@@ -17,7 +17,7 @@ import { guardProcesses, ServerProcess } from "../lab/process.ts";
 import { testUnless } from "../lab/skip.ts";
 import { findNatsServer, whyMissing } from "../lab/tools/nats-server.ts";
 import { allReach } from "../lab/traffic/messages.ts";
-import { until } from "../lab/wait.ts";
+import { eventually } from "../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 
@@ -90,10 +90,9 @@ testUnless(
       await first.kill();
       await start("tunnel", tunnel, ISTHMUS_COMMAND, ...port);
       await allReach(...clients);
-      await until("the link is in time", async () => {
+      await eventually(async () => {
         const { links }: Superclusterz = JSON.parse((await isthmus("status", "--json", ...admin)).out);
         expect(links[0]).toMatchObject({ to: "west", state: "in time" });
-        return true;
       });
     } finally {
       await Promise.all(clients.map((client) => client.close()));

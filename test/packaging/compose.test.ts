@@ -13,7 +13,7 @@ import { guardProcesses, type ServerProcess } from "../lab/process.ts";
 import { testUnless } from "../lab/skip.ts";
 import { Deployment, whyNoDeployment } from "../lab/topology/deployment.ts";
 import { collect, reaches } from "../lab/traffic/messages.ts";
-import { rejectionOf, until } from "../lab/wait.ts";
+import { eventually, rejectionOf } from "../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -129,7 +129,7 @@ testUnless(why, "messages cross between the regions of compose", async () => {
     await reaches(east, west, 30_000);
     await reaches(west, east, 30_000);
     // The sidecars have read the imports.
-    await deployment.hasNoProblems("east-1");
+    await eventually(async () => expect(await deployment.findingsAt("east-1")).toEqual([]), 40_000);
     // Of the two servers beside each cluster only one forwards.
     const orders = await collect(west, "orders.>");
     await reaches(east, west);
@@ -151,11 +151,10 @@ testUnless(why, "messages cross between the regions of compose", async () => {
     const env = { ...services["west-1"]!.environment, MONITORING: "client:8443" };
     const config = fileOf("west-1").replace("region.crt", "ca.crt");
     await deployment.start("client", { config, env });
-    await until("the client may not log in as a leaf node", () =>
-      hubs.some(({ log }) => log.includes("certificate signed by unknown authority")),
-    );
-    await until("the client may not connect as a region", () =>
-      gateway!.log.includes('gateway "west/1" may not connect: its certificate is for'),
+    const hubLogs = () => hubs.map(({ log }) => log).join("");
+    await eventually(() => expect(hubLogs()).toContain("certificate signed by unknown authority"));
+    await eventually(() =>
+      expect(gateway!.log).toContain('gateway "west/1" may not connect: its certificate is for'),
     );
   } finally {
     await deployment.close();

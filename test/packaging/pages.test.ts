@@ -11,6 +11,7 @@ import { guardProcesses } from "../lab/process.ts";
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { findTool } from "../lab/tools/find.ts";
 import { Flow } from "../lab/traffic/flow.ts";
+import { eventually } from "../lab/wait.ts";
 
 setDefaultTimeout(180_000);
 guardProcesses();
@@ -379,21 +380,23 @@ describeUnless(why, "every command does what the page says:", () => {
     await follow("3. Hand the account over");
     await bothFlow();
     await follow("4. Check both pairs");
-    const leafs = await Promise.all(
-      ["nats-1", "nats-2"].map(async (host) => {
-        const response = await fetch(`http://${stage.address(`${host}.east.example.com:8222`)}/leafz`);
-        return ((await response.json()) as { leafs: { account: string; name: string }[] }).leafs;
-      }),
-    );
-    const serversIn = (wanted: string) =>
-      leafs
-        .flat()
-        .flatMap(({ account, name }) => (account === wanted ? [name] : []))
-        .sort();
-    expect([serversIn("SHOP"), serversIn("BILLING")]).toEqual([
-      ["east/1", "east/2"],
-      ["east@b/1", "east@b/2"],
-    ]);
+    await eventually(async () => {
+      const leafs = await Promise.all(
+        ["nats-1", "nats-2"].map(async (host) => {
+          const response = await fetch(`http://${stage.address(`${host}.east.example.com:8222`)}/leafz`);
+          return ((await response.json()) as { leafs: { account: string; name: string }[] }).leafs;
+        }),
+      );
+      const serversIn = (wanted: string) =>
+        leafs
+          .flat()
+          .flatMap(({ account, name }) => (account === wanted ? [name] : []))
+          .sort();
+      expect([serversIn("SHOP"), serversIn("BILLING")]).toEqual([
+        ["east/1", "east/2"],
+        ["east@b/1", "east@b/2"],
+      ]);
+    });
     expect(await shop.stop(20_000)).toMatchObject({ lost: 0, duplicated: 0, reordered: 0 });
     expect(await billing.stop(20_000)).toMatchObject({ duplicated: 0, reordered: 0 });
   });

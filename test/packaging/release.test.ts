@@ -15,7 +15,7 @@ import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { findTool } from "../lab/tools/find.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../lab/tools/nats-server.ts";
 import { collect, reaches, unique } from "../lab/traffic/messages.ts";
-import { until } from "../lab/wait.ts";
+import { eventually } from "../lab/wait.ts";
 import { execCommand, runCommand, unpackImage } from "./image.ts";
 
 setDefaultTimeout(60_000);
@@ -305,7 +305,7 @@ function leafOfBinary({ command, compresses, warnings }: MachineCase): void {
 
   test("reloads, for which it starts a thread from an embedded file", async () => {
     isthmus.signal("SIGHUP");
-    await isthmus.logged(/Reloaded configuration: no changes/, 20_000);
+    await eventually(() => expect(isthmus.log).toMatch(/Reloaded configuration: no changes/), 20_000);
   });
 
   test("runs a load test, for which it starts itself", () => {
@@ -320,11 +320,10 @@ function leafOfBinary({ command, compresses, warnings }: MachineCase): void {
   test("is healthy, and its leaf node connection is compressed", async () => {
     const health = await ask("healthz");
     expect([health.status, await health.json()]).toEqual([200, { status: "ok" }]);
-    const linked = await until("the leaf is linked", async () => {
+    await eventually(async () => {
       const { leafs } = (await (await ask("leafz")).json()) as { leafs?: { compression?: string }[] };
-      return leafs?.[0];
+      expect(leafs?.[0]?.compression).toBe("s2_fast");
     });
-    expect(linked.compression).toBe("s2_fast");
   });
 
   test("contains the same dashboard as the sources", async () => {
@@ -374,7 +373,7 @@ function leafOfBinary({ command, compresses, warnings }: MachineCase): void {
 
   test("stops cleanly", async () => {
     expect(await isthmus.stop()).toBe(0);
-    expect(isthmus.log).toContain("Server Exiting");
+    await eventually(() => expect(isthmus.log).toContain("Server Exiting"));
     expect(isthmus.log).not.toContain("[ERR]");
   });
 }

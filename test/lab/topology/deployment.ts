@@ -5,13 +5,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
+import type { RegionProblem, Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
 import { findingsOf } from "../../../src/monitoring/api/status.ts";
 import { whyNoCertificates } from "../certificates.ts";
 import { startWithFile } from "../member.ts";
 import type { ServerProcess } from "../process.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../tools/nats-server.ts";
-import { until } from "../wait.ts";
 
 interface Started {
   readonly isNats?: boolean;
@@ -85,15 +84,10 @@ export class Deployment {
     return started;
   }
 
-  /** Waits until a server, with monitoring at port 8222, knows of no problem or notice in any region. */
-  async hasNoProblems(name: string): Promise<void> {
-    const hasNone = async (): Promise<boolean> => {
-      const response = await fetch(`http://${this.addressOf(name)}:8222/statusz`, { keepalive: false });
-      const problems = findingsOf((await response.json()) as Statusz);
-      if (problems.length > 0) throw new Error(JSON.stringify(problems));
-      return true;
-    };
-    await until(`${name} lists no problem`, hasNone, 40_000);
+  /** The problems and notices that a server, with monitoring at port 8222, knows of in any region. */
+  async findingsAt(name: string): Promise<RegionProblem[]> {
+    const response = await fetch(`http://${this.addressOf(name)}:8222/statusz`, { keepalive: false });
+    return findingsOf((await response.json()) as Statusz);
   }
 
   async stop(name: string): Promise<void> {
