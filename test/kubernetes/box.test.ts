@@ -18,7 +18,7 @@ import { describeUnless, whyNo } from "../lab/skip.ts";
 import { findTool } from "../lab/tools/find.ts";
 import { BOX_VALUES, NATS_CHART } from "../lab/tools/helm.ts";
 import { findNatsServer, REPO_ROOT } from "../lab/tools/nats-server.ts";
-import { until } from "../lab/wait.ts";
+import { eventually, until } from "../lab/wait.ts";
 import { Cluster, NODE, whyNoCluster } from "./cluster.ts";
 import { EXPORTER, NEXT_VERSION, REGISTRY, writeBoxImages } from "./images.ts";
 import { Orders } from "./orders.ts";
@@ -181,11 +181,13 @@ describeUnless(whyNoCluster() ?? whyNo(EXPORTER, findTool(EXPORTER)), "gateway b
     let leafs = 0;
     for (const { address } of await boxes()) {
       // An exporter that starts before its server tries again after 30 s.
-      const metrics = await until("the exporter answers", () => read(address, "7777/metrics"), WAIT_MILLIS);
-      expect(metrics).toMatch(/^nats_varz_connections\{.*\} 1$/m);
-      expect(metrics).toMatch(/^nats_routez_num_routes\{.*\} [1-9]$/m);
-      expect(metrics).toMatch(/^nats_gatewayz_outbound_gateway_conn_out_msgs\{.*"west".*\} [1-9]/m);
-      leafs += Number(/^nats_leafz_conn_nodes_total\{.*\} (\d+)$/m.exec(metrics)![1]);
+      leafs += await eventually(async () => {
+        const metrics = await read(address, "7777/metrics");
+        expect(metrics).toMatch(/^nats_varz_connections\{.*\} 1$/m);
+        expect(metrics).toMatch(/^nats_routez_num_routes\{.*\} [1-9]$/m);
+        expect(metrics).toMatch(/^nats_gatewayz_outbound_gateway_conn_out_msgs\{.*"west".*\} [1-9]/m);
+        return Number(/^nats_leafz_conn_nodes_total\{.*\} (\d+)$/m.exec(metrics)![1]);
+      }, WAIT_MILLIS);
       expect(await read(address, "8222/metrics")).toMatch(/^isthmus_/m);
     }
     expect(leafs).toBe(1);
@@ -199,8 +201,11 @@ describeUnless(whyNoCluster() ?? whyNo(EXPORTER, findTool(EXPORTER)), "gateway b
       await deploy(PRODUCT_VERSION);
       await addClientAt("east-2");
       for (const { name, address } of before) {
-        const hasIt = async () => JSON.parse(await read(address, "8222/varz")).max_connections === 1234;
-        await until(`${name} has reloaded`, hasIt, WAIT_MILLIS);
+        const varz = async () => JSON.parse(await read(address, "8222/varz"));
+        await eventually(
+          async () => expect(await varz(), name).toMatchObject({ max_connections: 1234 }),
+          WAIT_MILLIS,
+        );
       }
     });
     expect((await boxes()).slice(0, 2)).toEqual(before);
@@ -240,8 +245,10 @@ describeUnless(whyNoCluster() ?? whyNo(EXPORTER, findTool(EXPORTER)), "gateway b
     await underTraffic(2, async () => {
       values.setIn(["config", "merge", "count_traffic"], false);
       await deploy(NEXT_VERSION);
-      const isReported = async () => /reload failed/.test((await follow(STATUS!)).out);
-      await until("status reports it", isReported, WAIT_MILLIS);
+      await eventually(
+        async () => expect((await follow(STATUS!)).out).toContain("reload failed"),
+        WAIT_MILLIS,
+      );
       expect((await follow(STATUS!.replace("status", "plan"))).out).toContain("count_traffic");
       expect(await follow(/`(kubectl rollout .*?)`/.exec(GUIDE)![1]!)).toEqual(SUCCESS);
       expect(await cluster.kubectl("nats", "rollout", "status", "statefulset/east")).toEqual(SUCCESS);

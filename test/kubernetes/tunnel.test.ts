@@ -16,7 +16,7 @@ import { NATS_CHART, TUNNEL_VALUES } from "../lab/tools/helm.ts";
 import { totalOf } from "../lab/traffic/delivery.ts";
 import { underTraffic } from "../lab/traffic/flow.ts";
 import { allReach, collect, reaches, unique } from "../lab/traffic/messages.ts";
-import { until } from "../lab/wait.ts";
+import { eventually, until } from "../lab/wait.ts";
 import { Cluster, whyNoCluster } from "./cluster.ts";
 import { APP_LOGIN, GATEWAY_HOSTS, installRegion, PODS, REGIONS, type RegionName } from "./super-cluster.ts";
 
@@ -108,16 +108,13 @@ async function wireShare(): Promise<number> {
 /** Waits until the nats-server of each pod reaches the other region through its tunnel. */
 async function useTunnels(...regions: RegionName[]): Promise<void> {
   for (const region of regions)
-    for (const pod of PODS) {
-      const doesSo = async (): Promise<boolean> => {
+    for (const pod of PODS)
+      await eventually(async () => {
         const { out } = await isthmusIn(region, pod, "status", "--json");
         // kubectl adds this line if the status has a problem.
         const json = out.replace("command terminated with exit code 1", "");
-        if ((JSON.parse(json) as Superclusterz).links[0]?.state !== "in time") throw new Error(out);
-        return true;
-      };
-      await until(`${region}/${pod} uses its tunnel`, doesSo, WAIT_MILLIS);
-    }
+        expect((JSON.parse(json) as Superclusterz).links[0]?.state, out).toBe("in time");
+      }, WAIT_MILLIS);
 }
 
 /** Less than one server's share of the payloads, so no server sends them uncompressed. */
@@ -157,7 +154,8 @@ describeUnless(whyNoCluster(), "tunnels in the pods of NATS's chart", () => {
   test("if a tunnel with rules cannot start, its nats-server runs with plain gateways, and status says why", async () => {
     await keepsOrder(() => upgrade("east", ...WITH_TUNNELS, ...MISTAKE, ...denying("private.>")));
     const out = expect.stringMatching(/in bypass.*filters are off.*isthmus\.yaml:\d+.*htp/s);
-    for (const pod of PODS) expect(await isthmusIn("east", pod, "status")).toEqual({ code: 1, out });
+    for (const pod of PODS)
+      await eventually(async () => expect(await isthmusIn("east", pod, "status")).toEqual({ code: 1, out }));
     expect(await wireShare()).toBeGreaterThan(1);
     await keepsOrder(async () => {
       expect(await cluster.helm("east", "rollback", "nats", "--wait", "--timeout", "4m")).toEqual(SUCCESS);
@@ -176,11 +174,11 @@ describeUnless(whyNoCluster(), "tunnels in the pods of NATS's chart", () => {
     for (const region of REGIONS) {
       const restarts = (await livesOf(region)).map(({ restarts }) => restarts);
       expect(restarts).toEqual(PODS.map(() => ({ isthmus: 0, nats: 0, reloader: 0 })));
-      const status = () => isthmusIn(region, "nats-0", "status");
-      await until("it is healthy", async () => HEALTHY.test((await status()).out), WAIT_MILLIS).catch(
-        () => {},
+      const healthy = { code: 0, out: expect.stringMatching(HEALTHY) };
+      await eventually(
+        async () => expect(await isthmusIn(region, "nats-0", "status")).toEqual(healthy),
+        WAIT_MILLIS,
       );
-      expect(await status()).toEqual({ code: 0, out: expect.stringMatching(HEALTHY) });
     }
   });
 
@@ -217,11 +215,7 @@ describeUnless(whyNoCluster(), "tunnels in the pods of NATS's chart", () => {
           $`openssl s_client -connect ${cluster.hosts[host]}:7222 < /dev/null`.nothrow().text();
         await until(`${host} shows it`, async () => (await shown()).includes(renewed), WAIT_MILLIS);
         const log = async () => (await cluster.kubectl("east", "logs", PODS[at]!, "-c", "nats")).out;
-        await until(
-          "the reloader has acted",
-          async () => /Reloaded server conf/.test(await log()),
-          WAIT_MILLIS,
-        );
+        await eventually(async () => expect(await log()).toMatch(/Reloaded server conf/), WAIT_MILLIS);
       }
     };
     expect(await keepsOrder(renew)).toBe(0);
@@ -246,14 +240,15 @@ describeUnless(whyNoCluster(), "tunnels in the pods of NATS's chart", () => {
 
   test("a tunnel that crashes after a mistake in its settings starts with the last good ones", async () => {
     await upgrade("east", ...MISTAKE);
-    const isRefused = async () => /htp/.test((await isthmusIn("east", "nats-0", "plan")).out);
-    await until("the pod has the new file", isRefused, WAIT_MILLIS);
+    await eventually(
+      async () => expect((await isthmusIn("east", "nats-0", "plan")).out).toContain("htp"),
+      WAIT_MILLIS,
+    );
     const kill = ["busybox", "killall", "-KILL", "isthmus"];
     expect(await cluster.kubectl("east", "exec", "nats-0", "-c", "nats", "--", ...kill)).toEqual(SUCCESS);
     const log = async () => (await cluster.kubectl("east", "logs", "nats-0", "-c", "isthmus")).out;
-    await until(
-      "its log says why",
-      async () => /last good.*isthmus\.yaml:\d+.*htp/.test(await log()),
+    await eventually(
+      async () => expect(await log()).toMatch(/last good.*isthmus\.yaml:\d+.*htp/),
       WAIT_MILLIS,
     );
     await compressesAll();

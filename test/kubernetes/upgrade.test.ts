@@ -12,7 +12,7 @@ import { guardProcesses, type ServerProcess } from "../lab/process.ts";
 import { describeUnless } from "../lab/skip.ts";
 import { findNatsServer, REPO_ROOT } from "../lab/tools/nats-server.ts";
 import { Flow, underTraffic } from "../lab/traffic/flow.ts";
-import { rejectionOf, until } from "../lab/wait.ts";
+import { eventually, rejectionOf } from "../lab/wait.ts";
 import { Cluster, HOSTS_NETWORK, NODE, whyNoCluster } from "./cluster.ts";
 import { REGISTRY } from "./images.ts";
 
@@ -166,12 +166,11 @@ describeUnless(whyNoCluster(), "the chart", () => {
     const asRoot = { metadata: { name: "root" }, spec: { containers: [{ name: "root", image: "root" }] } };
     for (const region of REGIONS) expect(await deploy(region)).toMatchObject(DEPLOYED);
     expect(await rejectionOf(cluster.request("POST", "namespaces/east/pods", asRoot))).toMatch("PodSecurity");
-    const status = () => isthmusIn(0, "status");
-    const isHealthy = async () => HEALTHY.test((await status()).out);
-    await until("isthmus status finds nothing", isHealthy, 60_000).catch(() => {});
-    const said = await status();
-    expect(said.out).toMatch(HEALTHY);
-    expect(said).toMatchObject({ code: 0, out: expect.stringContaining("west") });
+    await eventually(async () => {
+      const said = await isthmusIn(0, "status");
+      expect(said.out).toMatch(HEALTHY);
+      expect(said).toMatchObject({ code: 0, out: expect.stringContaining("west") });
+    }, 60_000);
   });
 
   test("an upgrade duplicates no message", async () => {
@@ -192,8 +191,10 @@ describeUnless(whyNoCluster(), "the chart", () => {
       expect(await deploy("east", { round: 3, password: "wrong", timeout: "40s" })).toMatchObject(failed);
     };
     expect(await underLoad(upgrade)).toEqual([false, true]);
-    const { out } = await isthmusIn(1, "healthcheck", "--ready", "--timeout", "1");
-    expect(out).toMatch(/not connected to the cluster .*Authorization Violation/);
+    await eventually(async () => {
+      const { out } = await isthmusIn(1, "healthcheck", "--ready", "--timeout", "1");
+      expect(out).toMatch(/not connected to the cluster .*Authorization Violation/);
+    });
   });
 
   test("a rollback replaces only the bad pod, and duplicates no message", async () => {
@@ -212,8 +213,10 @@ describeUnless(whyNoCluster(), "the chart", () => {
       for (const region of REGIONS)
         for (const pair of ["a", "b"]) {
           const status = ["exec", "isthmus-0", "--", "isthmus", "status", "--pair", pair];
-          const isHealthy = async () => /^no problems/.test((await cluster.kubectl(region, ...status)).out);
-          await until(`pair ${pair} of ${region} reports no problems`, isHealthy, 60_000);
+          await eventually(
+            async () => expect((await cluster.kubectl(region, ...status)).out).toMatch(/^no problems/),
+            60_000,
+          );
         }
       for (const ends of [clients, billingClients])
         for (const [from, to] of [ends, ends.toReversed()]) {

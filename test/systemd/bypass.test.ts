@@ -15,7 +15,7 @@ import {
   whyNoFleet,
 } from "../lab/systemd/fleet.ts";
 import { gatewayHolders, Mesh, property, put, startNatsHost } from "../lab/systemd/nats-hosts.ts";
-import { rejectionOf } from "../lab/wait.ts";
+import { eventually, rejectionOf } from "../lab/wait.ts";
 
 setDefaultTimeout(600_000);
 useFleet();
@@ -151,12 +151,14 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
       await timed(`The start in bypass if ${what}`, () => at(host, RESTART));
       await expectHolder(host, "nats-server");
       expect(await commandOf(host)).not.toContain("isthmus");
-      const status = await statusOf(host);
-      expect(status).toMatch(/exit 1.*started in bypass.*filters are off/s);
-      expect(status).toMatch(cause);
-      expect(await at(host, "journalctl --unit isthmus-tunnel-start@nats-server --priority err")).toMatch(
-        cause,
-      );
+      await eventually(async () => {
+        const status = await statusOf(host);
+        expect(status).toMatch(/exit 1.*started in bypass.*filters are off/s);
+        expect(status).toMatch(cause);
+        expect(await at(host, "journalctl --unit isthmus-tunnel-start@nats-server --priority err")).toMatch(
+          cause,
+        );
+      });
     });
 
     test("if the tunnel hangs at its start, and the other hosts report that", async () => {
@@ -175,7 +177,9 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     await at(DEBIAN, RESTART);
     await expectHolder(DEBIAN, "isthmus");
     expect(await commandOf(DEBIAN)).toStartWith("/usr/local/bin/nats-server -c /etc/other.conf");
-    expect(await at(DEBIAN, "curl --silent 127.0.0.1:8222/varz")).toContain('"max_payload": 77777');
+    await eventually(async () =>
+      expect(await at(DEBIAN, "curl --silent 127.0.0.1:8222/varz")).toContain('"max_payload": 77777'),
+    );
 
     await dropIn(DEBIAN, "nats-server", `${start} -c ${CONF} -D`);
     await at(DEBIAN, `${REMOVE_EXECUTABLE}; ${RESTART}`);
@@ -184,7 +188,9 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     await dropIn(DEBIAN, "nats-server", `ExecStart=\nExecStart=/bin/sh -c 'exec nats-server -c ${CONF}'`);
     await at(DEBIAN, `mv /srv/isthmus /usr/bin/isthmus; ${RESTART}`);
     await expectHolder(DEBIAN, "nats-server");
-    expect(await statusOf(DEBIAN)).toMatch(/test\.conf:3: ExecStart: \/bin\/sh is not a nats-server/);
+    await eventually(async () =>
+      expect(await statusOf(DEBIAN)).toMatch(/test\.conf:3: ExecStart: \/bin\/sh is not a nats-server/),
+    );
   });
 
   test("a restart of only the tunnel keeps the settings of the running server, and is no failure", async () => {
@@ -225,7 +231,7 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     await dropIn(DEBIAN, "nats-server", "IPAddressDeny=127.192.0.0/10");
     await at(DEBIAN, RESTART);
     await expectHolder(DEBIAN, "nats-server");
-    expect(await statusOf(DEBIAN)).toContain("loopback");
+    await eventually(async () => expect(await statusOf(DEBIAN)).toContain("loopback"));
   });
 
   describe("a mistake in tunnel.yaml", () => {
@@ -286,7 +292,9 @@ describeUnless(whyNoFleet, "with JetStream and traffic,", () => {
     await change("east-3", `systemctl revert nats-server; ${RESTART}`);
     await prints("east-3", `systemctl show --value --property=SubState ${TUNNEL}`, /dead/);
     await expectHolder("east-3", "nats-server");
-    expect(await statusOf("east-3")).toMatch(/systemctl revert.*filters are off/);
+    await eventually(async () =>
+      expect(await statusOf("east-3")).toMatch(/systemctl revert.*filters are off/),
+    );
     await at("east-3", `isthmus tunnel enable -c ${YAML}`);
   });
 

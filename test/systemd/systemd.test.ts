@@ -9,7 +9,7 @@ import { commandsFor, whyNoPages } from "../lab/page.ts";
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { type Machine, Machines, whyNoMachines } from "../lab/systemd/machines.ts";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
-import { rejectionOf, until } from "../lab/wait.ts";
+import { eventually, rejectionOf, until } from "../lab/wait.ts";
 
 setDefaultTimeout(180_000);
 
@@ -40,23 +40,21 @@ async function property(machine: Machine, name: string): Promise<string> {
 }
 
 function shows(machine: Machine, name: string, wanted: RegExp): Promise<unknown> {
-  return eventually(machine, `systemctl show isthmus --value --property ${name}`, wanted);
+  return prints(machine, `systemctl show isthmus --value --property ${name}`, wanted);
 }
 
 /** Repeats a command until it succeeds with this output. */
-function eventually(machine: Machine, command: string, wanted: RegExp): Promise<unknown> {
-  const attempt = async (): Promise<boolean> => {
-    const said = await machine.run(command);
-    if (!wanted.test(said.trim())) throw new Error(said);
-    return true;
-  };
-  return until(`${command} prints ${wanted}`, attempt, WAIT_MILLIS);
+function prints(machine: Machine, command: string, wanted: RegExp): Promise<void> {
+  return eventually(
+    async () => expect((await machine.run(command)).trim(), command).toMatch(wanted),
+    WAIT_MILLIS,
+  );
 }
 
 async function startNatsServer(machine: Machine, name: string, configuration: string): Promise<void> {
   await Bun.write(join(machine.root, `srv/${name}.conf`), configuration);
   await machine.run(`systemd-run --unit ${name} nats-server -c /srv/${name}.conf`);
-  await eventually(machine, `journalctl -u ${name}`, /Server is ready/);
+  await prints(machine, `journalctl -u ${name}`, /Server is ready/);
 }
 
 describeUnless(why, "one machine:", () => {
@@ -64,7 +62,7 @@ describeUnless(why, "one machine:", () => {
   const run = (command: string) => machine.run(command);
   const journal = (priority: string) => `journalctl -u isthmus -o cat -p ${priority}..${priority}`;
   const restore = () => run(`cp /srv/shipped.yaml ${FILE}`);
-  const crosses = () => eventually(machine, "nats -s 127.0.0.1:4222 request check ''", /hello from west/);
+  const crosses = () => prints(machine, "nats -s 127.0.0.1:4222 request check ''", /hello from west/);
 
   beforeAll(async () => {
     machine = await machines.boot("one");
@@ -77,8 +75,8 @@ describeUnless(why, "one machine:", () => {
     expect(await run("dpkg --verify isthmus; stat -c '%a %U %G' /etc/isthmus")).toBe("750 root isthmus\n");
     await run("systemctl enable --now isthmus && isthmus healthcheck");
     await shows(machine, "StatusText", /^not ready: /);
-    expect(await rejectionOf(run("isthmus status"))).toMatch(/exit 1.*east/s);
-    await eventually(machine, journal("warning"), /\[WRN\] Problem/);
+    await eventually(async () => expect(await rejectionOf(run("isthmus status"))).toMatch(/exit 1.*east/s));
+    await prints(machine, journal("warning"), /\[WRN\] Problem/);
   });
 
   test("a message crosses between two nats-servers, and status finds the server", async () => {
@@ -92,7 +90,7 @@ describeUnless(why, "one machine:", () => {
     await run("systemd-run nats -s 127.0.0.1:4223 reply check 'hello from west'");
     await crosses();
     await shows(machine, "StatusText", /^ready$/);
-    await eventually(machine, "isthmus status", /west/);
+    await prints(machine, "isthmus status", /west/);
     // Nothing that the server needs is locked by the unit.
     expect(await run("journalctl -u isthmus")).not.toMatch(/fast path is off|sent uncompressed/);
   });
@@ -100,11 +98,11 @@ describeUnless(why, "one machine:", () => {
   test("a reload reports its result, also with a file that names no admin socket", async () => {
     const pid = await property(machine, "MainPID");
     await run(`sed -i 's/^admin:.*/max_connections: 77/' ${FILE} && systemctl reload isthmus`);
-    await eventually(machine, journal("info"), /changed max_connections/);
+    await prints(machine, journal("info"), /changed max_connections/);
     expect(await rejectionOf(run(`echo 'max_paylod: 1' >>${FILE} && systemctl reload isthmus`))).toMatch(
       "failed",
     );
-    await eventually(machine, journal("err"), /Reload failed.*max_paylod/);
+    await prints(machine, journal("err"), /Reload failed.*max_paylod/);
     expect(await run(journal("err"))).not.toMatch(/\[(?:INF|WRN)\]/);
     expect(await property(machine, "MainPID")).toBe(pid);
     await crosses();
@@ -112,7 +110,7 @@ describeUnless(why, "one machine:", () => {
 
   test("a start with a broken file fails", async () => {
     expect(await rejectionOf(run("systemctl restart isthmus"))).toMatch("failed");
-    await eventually(machine, `${journal("err")} | grep -v Reload`, /max_paylod/);
+    await prints(machine, `${journal("err")} | grep -v Reload`, /max_paylod/);
     await run("systemctl stop isthmus");
     await restore();
   });
@@ -120,7 +118,7 @@ describeUnless(why, "one machine:", () => {
   test("a start fails while the port is taken, and is repeated until it is free", async () => {
     await startNatsServer(machine, "squatter", "listen: 127.0.0.1:7221");
     expect(await rejectionOf(run("systemctl start isthmus"))).toMatch("failed");
-    await eventually(machine, journal("err"), /7221.*in use/);
+    await prints(machine, journal("err"), /7221.*in use/);
     // More than systemd allows by default.
     await shows(machine, "NRestarts", /^(?:[7-9]|\d\d)$/);
     await run("systemctl stop squatter");
@@ -138,7 +136,7 @@ describeUnless(why, "one machine:", () => {
   test("the watchdog replaces a frozen server", async () => {
     const pid = await property(machine, "MainPID");
     await run(`kill -STOP ${pid}`);
-    await eventually(machine, "journalctl -u isthmus", /Watchdog timeout.*status=9\/KILL/s);
+    await prints(machine, "journalctl -u isthmus", /Watchdog timeout.*status=9\/KILL/s);
     await crosses();
     expect(await property(machine, "MainPID")).not.toBe(pid);
   });
@@ -245,6 +243,6 @@ describeUnless(why, "a pair, deployed as the guide says:", () => {
     for (const machine of [standby, active]) await upgrade(machine);
     expect([await version(standby), await version(active)]).toEqual(["99", "99"]);
     expect(await byRole()).toEqual([active, standby]);
-    await eventually(standby, "journalctl -u isthmus", /is active, no longer .*: it is shutting down/);
+    await prints(standby, "journalctl -u isthmus", /is active, no longer .*: it is shutting down/);
   });
 });

@@ -16,6 +16,7 @@ import {
   startNatsHost,
 } from "../lab/systemd/nats-hosts.ts";
 import { whyMissing } from "../lab/tools/nats-server.ts";
+import { eventually } from "../lab/wait.ts";
 
 setDefaultTimeout(900_000);
 useFleet();
@@ -56,7 +57,7 @@ describeUnless(whyNoFleet ?? whyMissing("2.10"), "a super-cluster:", () => {
     const said = await at(name, `isthmus tunnel ${verb}`);
     times.push(`${verb} ${name}: ${/[\d.]+ s(?= after its start)/.exec(said)?.[0] ?? "no monitoring port"}`);
     await mesh.flows();
-    expect(await counts()).toEqual(before.map((each) => each + 1));
+    await eventually(async () => expect(await counts()).toEqual(before.map((each) => each + 1)));
     expect(await gatewayHolders(name)).toEqual([verb === "enable" ? "isthmus" : "nats-server"]);
     return said;
   }

@@ -6,7 +6,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { whyNoPages } from "../page.ts";
 import { REPO_ROOT } from "../tools/nats-server.ts";
-import { until } from "../wait.ts";
+import { eventually, until } from "../wait.ts";
 import { type Machine, Machines, whyNoMachines } from "./machines.ts";
 
 export const WAIT_MILLIS = 90_000;
@@ -54,13 +54,13 @@ export async function boot(host: string, natsConf?: string): Promise<void> {
 
 /** Repeats the command until its output or its error matches, and returns that. */
 export function prints(host: string, command: string, wanted: RegExp): Promise<string> {
-  const attempt = async (): Promise<string> => {
+  return eventually(async () => {
     const said = await at(host, command).catch(String);
-    if (wanted.test(said)) return `${said}\n`;
-    await Bun.sleep(500);
-    throw new Error(said);
-  };
-  return until(`${host}: ${command} prints ${wanted}`, attempt, WAIT_MILLIS);
+    // Each attempt starts processes on a machine that shares its cores with the others.
+    if (!wanted.test(said)) await Bun.sleep(500);
+    expect(said, `${host}: ${command}`).toMatch(wanted);
+    return `${said}\n`;
+  }, WAIT_MILLIS);
 }
 
 const nats = (user: string) => `nats -s ${user}:${user}@127.0.0.1:4222`;
