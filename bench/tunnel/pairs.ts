@@ -1,6 +1,7 @@
 // Two regions of one nats-server each, with or without a tunnel beside it, under the sidecar suite's load.
 
 import { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
+import { until } from "../../test/lab/wait.ts";
 import type { System } from "../lib/systems.ts";
 import { type Mix, VARIANTS, type Variant } from "../sidecar/mixes.ts";
 import type { Middle, Path, Plan } from "../sidecar/path.ts";
@@ -46,7 +47,8 @@ async function startPair(stack: AsyncDisposableStack, { network, middle }: Plan)
   stack.use(cluster);
   await cluster.start();
   // The monitoring ports are inside the network.
-  for (const { process } of cluster.servers())
-    await process.logged(/cluster (new (remote )?)?metadata leader/, ELECTION_MILLIS);
+  const elected = /cluster (new (remote )?)?metadata leader/;
+  for (const server of cluster.servers())
+    await until(`${server.name} has a meta leader`, () => elected.test(server.log), ELECTION_MILLIS);
   return { clusters: cluster.servers(), middles: [...cluster.tunnels(), ...cluster.servers()] };
 }

@@ -4,6 +4,7 @@ import { expect, test } from "bun:test";
 import { withJitLog } from "../../bench/lib/systems.ts";
 import { jitShareOf, unsettledOf, warmUp } from "../../bench/lib/warm-up.ts";
 import { World } from "../lab/topology/world.ts";
+import { eventually } from "../lab/wait.ts";
 
 test("the baseline gets as many rounds as Isthmus needs to be quiet twice in a row", async () => {
   const shares = [0.4, 0.01, 0.2, 0.02, 0.01, 0.01];
@@ -42,6 +43,9 @@ test("this version of Bun logs the compilations of a process", async () => {
   server.command = withJitLog({ title: "", isNats: false, command: [process.execPath, script] }).command;
   await server.start();
   // One compilation can have used its CPU time before the round began.
-  const compiled = () => server.process.logged(/(Optimized .*\n){10}/, 20_000, server.log.length);
+  const compiled = async () => {
+    const log = server.logFromNow();
+    await eventually(() => expect(log()).toMatch(/(Optimized .*\n){10}/), 20_000);
+  };
   expect(await jitShareOf([server], compiled)).toBeGreaterThan(0);
 }, 30_000);

@@ -2,12 +2,14 @@
 // restart. A nats-server and Isthmus read the same document, because JSON is YAML and Isthmus
 // uses nats-server's keys.
 
+import { expect } from "bun:test";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { FLAGS_OF_RUN, withFlags } from "./feature-flags.ts";
 import { ServerProcess } from "./process.ts";
 import { executableOf, LAST_RELEASE, whyNoLastRelease } from "./tools/last-release.ts";
 import { findNatsServer, type NatsLine, REPO_ROOT, versionOf, whyMissing } from "./tools/nats-server.ts";
+import { eventually } from "./wait.ts";
 
 export type Json = string | number | boolean | null | readonly Json[] | { readonly [key: string]: Json };
 export type JsonObject = { readonly [key: string]: Json };
@@ -118,7 +120,8 @@ export class Member {
     await this.edit(change);
     const from = this.log.length;
     this.process.signal("SIGHUP");
-    await this.process.logged(/Reloaded (?:server )?configuration|Reload failed/, withinMillis, from);
+    const result = /Reloaded (?:server )?configuration|Reload failed/;
+    await eventually(() => expect(this.log.slice(from)).toMatch(result), withinMillis);
     return this.log.slice(from);
   }
 

@@ -3,7 +3,7 @@
 import { afterAll } from "bun:test";
 import type { Subprocess } from "bun";
 import { watchLog } from "./unexpected-errors.ts";
-import { DEADLINE_MILLIS, until, within } from "./wait.ts";
+import { until, within } from "./wait.ts";
 
 /** Several processes on a busy machine take long. One that ends is noticed at once. */
 const READY_MILLIS = 60_000;
@@ -83,16 +83,6 @@ export class ServerProcess {
 
   get exitCode(): number | null {
     return this.#child.exitCode;
-  }
-
-  /** Waits for a log line after position `from` in the log. */
-  async logged(pattern: RegExp, withinMillis = DEADLINE_MILLIS, from = 0): Promise<void> {
-    const what = `${this.name} logs ${pattern}`;
-    try {
-      await until(what, () => pattern.test(this.#log.slice(from)), withinMillis);
-    } catch (error) {
-      throw new Error(`${(error as Error).message}\n--- log of ${this.name}:\n${this.#log.slice(-4_000)}`);
-    }
   }
 
   signal(name: NodeJS.Signals): void {

@@ -247,14 +247,18 @@ const limitRaised: Act = (server) =>
 const diskFull: Act = async (server, { millis }) => {
   await reload(server, (config) => ({ ...config, log_file: "/dev/full" }));
   await Bun.sleep(millis);
-  await server.process.logged(/ENOSPC/);
+  await until(`${server.name} logs the full disk`, () => server.log.includes("ENOSPC"));
   await reload(server, ({ log_file: _, ...config }) => config);
 };
 
-const renewed: Act = (server, { topology }) => {
-  const from = server.log.length;
+const renewed: Act = async (server, { topology }) => {
+  const log = server.logFromNow();
   topology.certify(server);
-  return server.process.logged(/renewed from disk/, WITHIN_MILLIS, from);
+  await until(
+    `${server.name} has the new certificate`,
+    () => log().includes("renewed from disk"),
+    WITHIN_MILLIS,
+  );
 };
 
 /** A fault of any link can make the server refuse. */
