@@ -28,7 +28,7 @@ _isthmus() {
     bench) words="--from --to --sweep --p99 --rate --max-rate --duration --max-duration --size --subjects --requests --subject --inbox-prefix --timeout --processes --monitor --json --html --user --to-user --password --to-password --token --to-token --creds --to-creds --nkey --to-nkey --jwt --to-jwt --seed --to-seed --tlscert --from-tlscert --to-tlscert --tlskey --from-tlskey --to-tlskey --tlsca --from-tlsca --to-tlsca --tlsfirst --from-tlsfirst --to-tlsfirst -h --help" ;;
     diag) words="-o --output --json --admin --box --pair --url -h --help" ;;
     reload) words="--json --admin --box --pair -h --help" ;;
-    drain) words="--json --admin --box --pair -h --help" ;;
+    drain) words="--force --json --admin --box --pair -h --help" ;;
     kick) words="--json --admin --box --pair -h --help" ;;
     log-level) words="--json --admin --box --pair -h --help" ;;
     yield) words="--force --json --admin --box --pair -h --help" ;;

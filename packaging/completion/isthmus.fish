@@ -210,6 +210,7 @@ complete -c isthmus -n '__fish_seen_subcommand_from reload' -l json -d 'Print JS
 complete -c isthmus -n '__fish_seen_subcommand_from reload' -l admin -r -F -d 'Path of the server\'s admin socket'
 complete -c isthmus -n '__fish_seen_subcommand_from reload' -l box -l pair -x -d 'Gateway box or pair of sidecars, if this host runs several'
 complete -c isthmus -n '__fish_seen_subcommand_from reload' -s h -l help -d 'Show this message'
+complete -c isthmus -n '__fish_seen_subcommand_from drain' -l force -d 'Drain even if no other server could take over'
 complete -c isthmus -n '__fish_seen_subcommand_from drain' -l json -d 'Print JSON'
 complete -c isthmus -n '__fish_seen_subcommand_from drain' -l admin -r -F -d 'Path of the server\'s admin socket'
 complete -c isthmus -n '__fish_seen_subcommand_from drain' -l box -l pair -x -d 'Gateway box or pair of sidecars, if this host runs several'

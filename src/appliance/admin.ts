@@ -126,7 +126,7 @@ function adminActions(appliance: IsthmusServer): AdminActions {
     reload: () => control.reload(),
     plan: (text) => control.plan(text),
     reopen: () => control.reopenLog(),
-    lameDuck: () => control.lameDuck(),
+    drain: (isForced) => appliance.drain(isForced),
     stop: () => void setTimeout(() => void appliance.stop(), STOP_DELAY_MILLIS),
     logLevel: () => log.level,
     setLogLevel(level) {

@@ -31,6 +31,7 @@ import { AdminSocket, adminServer, removeStaleSocket, socketPathOf } from "./adm
 import { Control, type Load } from "./control.ts";
 import { coreOptions } from "./core-options.ts";
 import { DescriptorWatch } from "./descriptor-watch.ts";
+import { drain } from "./drain.ts";
 import { GcTrigger } from "./gc-trigger.ts";
 import { Listeners } from "./listeners.ts";
 import { ServerLog } from "./log/output.ts";
@@ -246,6 +247,17 @@ export class IsthmusServer {
   yieldRole(cause: PlannedCause, options?: YieldOptions): Promise<string | null> {
     const planTurn = (): void => this.#driver.planTurn();
     return yieldRole({ core: this.core, clock: this.#clock, log: this.log, planTurn }, cause, options);
+  }
+
+  /** Enters lame duck mode, unless that is not forced and no other server could take over. Resolves to null,
+   *  or to the reason for the refusal. A tunnel never refuses, because no server stands in for it. */
+  async drain(isForced: boolean): Promise<string | null> {
+    const { core } = this;
+    const [planTurn, lameDuck] = [() => this.#driver.planTurn(), () => this.lameDuck()];
+    if (!isForced && !this.#isLame && core?.isTunnel === false)
+      return drain({ core, clock: this.#clock, planTurn, lameDuck });
+    lameDuck();
+    return null;
   }
 
   /** Reopens the log file; false if there is none. Throws the system's error. */

@@ -30,7 +30,7 @@ export const reload = adminCommand<Reloaded>(
 );
 
 export const drain = adminCommand(
-  () => ["POST", "/-/lame-duck"],
+  (_, flags) => ["POST", flags["force"] === "true" ? "/-/lame-duck?force=1" : "/-/lame-duck"],
   () => ["entering lame duck mode: the server will close its clients gradually and then stop"],
 );
 

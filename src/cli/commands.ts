@@ -238,7 +238,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   drain: {
     help: "Enter lame duck mode: close client connections gradually, then stop",
     words: [],
-    flags: SOCKET_FLAGS,
+    flags: [{ names: ["--force"], help: "Drain even if no other server could take over" }, ...SOCKET_FLAGS],
     run: withClient(drain),
   },
   kick: {

@@ -16,7 +16,8 @@ export interface AdminActions {
   /** Returns what a reload would change. `text`, if given, replaces the configuration file. */
   plan(text?: string): Promise<Outcome>;
   reopen(): { readonly reopened: boolean } | Failure;
-  lameDuck(): void;
+  /** Enters lame duck mode, and resolves to null or to the reason why no other server could take over. */
+  drain(isForced: boolean): Promise<string | null>;
   stop(): void;
   /** The last lines of the log, oldest first. */
   log(): readonly string[];
@@ -88,9 +89,10 @@ export const ADMIN_ROUTES: Readonly<Record<string, Readonly<Record<string, Route
   },
   "/-/reopen": { POST: (actions) => reopenResponse(actions.reopen()) },
   "/-/lame-duck": {
-    POST: (actions) => {
-      actions.lameDuck();
-      return done({ lame_duck: true }, 202);
+    POST: async (actions, query) => {
+      const why = await actions.drain(new Query(query).flag("force"));
+      if (why === null) return done({ lame_duck: true }, 202);
+      return refused(409, `no other server could take over: ${why}; use --force to drain anyway`);
     },
   },
   "/-/stop": {

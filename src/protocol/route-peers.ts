@@ -1,5 +1,5 @@
 // Writes and reads the INFO in which an Isthmus server tells the others of its cluster which edge servers and
-// servers of other regions are connected to it. Specification: route.md §5.
+// servers of other regions are connected to it, and what it reaches itself. Specification: route.md §5.
 
 import { truncatedText } from "../lib/bytes.ts";
 import { jsonOf } from "../lib/json.ts";
@@ -9,6 +9,18 @@ export const PEERS_FIELD = "isthmus_peers";
 
 /** With this many entries of the greatest length, a line still fits into SERVER_LINE_BYTES. */
 const LINE_ENTRIES_MAX = 32;
+
+/** The limits of a LinksReport, with which it fits into SERVER_LINE_BYTES. A key consists of two hashes. */
+const LINKS_MAX = 4_000;
+const LINK_KEY_LENGTH = 12;
+
+/** What a box reaches. Each report replaces the previous one. */
+export interface LinksReport {
+  /** A key for each working outbound gateway connection, and for each server to which it has a route. */
+  readonly up: readonly string[];
+  /** It is in lame duck mode, or is about to enter it. */
+  readonly leaving: boolean;
+}
 
 /** A server at the other end of an accepted connection. */
 export interface PeerEntry {
@@ -30,29 +42,43 @@ export interface PeerChanges {
   readonly left: readonly (readonly [connection: number, silentMillis: number])[];
   /** Names that were given to `isthmus dismiss`. */
   readonly dismissed: readonly string[];
+  readonly links: LinksReport | null;
 }
 
 /** Returns at least one line. Departures come first, because a resumed link keeps its number. */
 export function peersLines(serverId: string, changes: Partial<PeerChanges>): string {
-  const lines = (["left", "joined", "dismissed"] as const).flatMap((field) => {
+  const lines: object[] = (["left", "joined", "dismissed"] as const).flatMap((field) => {
     const all = changes[field] ?? [];
     return Array.from({ length: Math.ceil(all.length / LINE_ENTRIES_MAX) }, (_, line) => ({
       [field]: all.slice(line * LINE_ENTRIES_MAX, (line + 1) * LINE_ENTRIES_MAX),
     }));
   });
+  const { links } = changes;
+  if (links != null) lines.push({ links: { ...links, up: links.up.slice(0, LINKS_MAX) } });
   const lineOf = (part: object): string => `INFO ${jsonOf({ server_id: serverId, [PEERS_FIELD]: part })}\r\n`;
   return (lines.length === 0 ? [{}] : lines).map(lineOf).join("");
 }
 
 /** Never fails: a field of the wrong type counts as empty. */
 export function readPeerChanges(value: unknown): PeerChanges {
-  const { joined, left, dismissed } = Object(value);
+  const { joined, left, dismissed, links } = Object(value);
   const entries = (list: unknown): readonly unknown[] => listOf(list).slice(0, LINE_ENTRIES_MAX);
   return {
     joined: entries(joined).map(readPeerEntry),
     left: entries(left).map((each) => [countOf(listOf(each)[0]), countOf(listOf(each)[1])]),
     dismissed: entries(dismissed).map(peerText),
+    links: readLinks(links),
   };
+}
+
+/** Returns null without a list, because an empty report would confirm that everything is down. */
+function readLinks(value: unknown): LinksReport | null {
+  const { up, leaving } = Object(value);
+  if (!Array.isArray(up)) return null;
+  const keys = up
+    .slice(0, LINKS_MAX)
+    .filter((key) => typeof key === "string" && key.length === LINK_KEY_LENGTH);
+  return { up: keys, leaving: leaving === true };
 }
 
 function readPeerEntry(value: unknown): PeerEntry {

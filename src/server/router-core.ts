@@ -253,6 +253,7 @@ export class Core extends BaseCore implements PeerCore, RoutingCore {
   lameDuck(times: LameDuckTimes, now: Millis, over: () => void): void {
     if (this.lame !== null) return;
     this.routes.gossip.announceLameDuck(now);
+    this.knownServers.links.announceLeaving();
     this.lame = new LameDuck(this.environment, [...this.sessions.values()], times, now, over);
   }
 

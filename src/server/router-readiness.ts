@@ -3,11 +3,15 @@
 // docs/develop/decisions/0044-readiness.md.
 
 import type { Remote } from "../connection/dialing/remotes.ts";
+import type { DownReason } from "../connection/session/close.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
-import { regionOf } from "../lib/region-name.ts";
+import { isOwnRegion, regionOf } from "../lib/region-name.ts";
+import { OWN_CLUSTER } from "../router/known-servers/cluster-links.ts";
+import type { KnownServers } from "../router/known-servers/known-servers.ts";
 import type { LeafRemote } from "../router/leaf/hub-session.ts";
 import type { Leafs } from "../router/peers/leafs.ts";
 import type { GatewayState } from "../router/peers/reached-regions.ts";
+import { dialedGateways, regionStates } from "../router/peers/region-states.ts";
 import type { Routes } from "../router/peers/routes.ts";
 import { peerWithOtherRules, type RulesDigest } from "../router/peers/rules-digest.ts";
 import type { Failover, Pair } from "../router/sidecar/failover/failover.ts";
@@ -18,8 +22,17 @@ import type { CoreOptions } from "./options.ts";
  *  The region's other servers may need up to 2 s more: one dial that times out, and the pause after it. */
 const SETTLE_MILLIS: Millis = 3_000;
 
+/** The states of a route that suggest a running box at its other end, or that do not tell yet. A connection
+ *  that merely closes is not among them, because a proxy accepts connections for a stopped box too. */
+const MAY_BE_RUNNING: readonly DownReason[] = [
+  "Not Connected Yet",
+  "TLS Handshake Failure",
+  "Authentication Failure",
+  "Cluster Name Conflict",
+];
+
 const REVIEW_MILLIS: Millis = 100;
-/** The maximum number of missing regions and accounts that an explanation names. */
+/** The maximum number of missing connections that an explanation names. */
 const NAMED_MAX = 3;
 
 interface Dependencies {
@@ -28,6 +41,7 @@ interface Dependencies {
   readonly leafs: Leafs | null;
   readonly routes: Routes;
   readonly gateways: GatewayState | null;
+  readonly knownServers: Pick<KnownServers, "cluster" | "links">;
   readonly rulesDigest: RulesDigest;
   readonly options: Pick<CoreOptions, "credentialsFiles">;
   now(): Millis;
@@ -52,7 +66,7 @@ export class Readiness {
   whyNot(): string | null {
     if (this.#isReady) return null;
     const now = this.core.now();
-    const missing = this.missing();
+    const missing = this.#behind() ?? this.#refused();
     this.#completeSince = missing === null ? Math.min(this.#completeSince, now) : NEVER;
     if (missing !== null) return missing;
     const { pair, gateways, routes } = this.core;
@@ -63,13 +77,22 @@ export class Readiness {
   }
 
   /** Returns the first requirement for readiness that is not met now, or null if all are met. Unlike
-   *  whyNot(), it keeps checking after the server has become ready. */
+   *  whyNot(), it keeps checking after the server has become ready. It also needs another server to confirm
+   *  each outage, which a load balancer cannot wait for: the first server to start has nobody to ask. */
   missing(): string | null {
-    const { pair, failover } = this.core;
-    // A new pair gets its accounts only when a rolling update has reached the old pair's active server.
-    const waiting = failover.conflicts.withOtherPairs().length;
-    if (waiting > 0 && waiting === this.#hubs.length) return this.#whyNoCluster();
+    return this.#behind() ?? (this.#awaitsAccounts ? null : this.#unconfirmed());
+  }
+
+  #behind(): string | null {
+    const { pair } = this.core;
+    if (this.#awaitsAccounts) return this.#whyNoCluster();
     return this.#whyNoCluster() ?? (pair === null ? this.#behindCluster() : this.#behindPeer(pair));
+  }
+
+  /** A new pair gets its accounts only when a rolling update has reached the old pair's active server. */
+  get #awaitsAccounts(): boolean {
+    const waiting = this.core.failover.conflicts.withOtherPairs().length;
+    return waiting > 0 && waiting === this.#hubs.length;
   }
 
   /** Returns an explanation if this server is a standby whose rules differ from the active server's; else
@@ -103,21 +126,66 @@ export class Readiness {
     return isConnected ? null : `not connected to the cluster${detail(hubs[0])}`;
   }
 
-  /** Names a region that another server of our cluster is connected to but this server is not, or returns
-   *  null if there is none. Only this server's outbound connections are checked. Each server dials every
-   *  region, whereas a region may have made its inbound connections to other servers of our cluster. */
+  /** Names a listed box or region that another box reaches and this one does not. Only outbound gateway
+   *  connections count. Each box dials every region, whereas a region dials only one of the boxes. */
   #behindCluster(): string | null {
-    const { gateways, routes } = this.core;
-    if (gateways === null) return null;
-    const dialed = gateways.outbounds.filter(({ confirmed }) => confirmed);
-    const down = new Set(gateways.options.remotes.map(({ name }) => regionOf(name)));
-    for (const { gateway } of dialed) down.delete(regionOf(gateway));
-    for (const { peer } of routes.servers) {
-      const region = peer.regionServers.map(regionOf).find((name) => down.has(name));
-      if (region !== undefined)
-        return `missing connections that "${peer.serverName}" has: region ${region}${this.#whyDown(region)}`;
+    const { routes, knownServers } = this.core;
+    const down = this.#undialedRegions.map((region) => [region, this.#describe(region)] as const);
+    const [box] = knownServers.cluster.unreached;
+    if (box !== undefined) down.push([OWN_CLUSTER, describeRoute(box)]);
+    if (down.length === 0) return null;
+    for (const route of routes.servers) {
+      const report = knownServers.links.reportOf(route);
+      // The first report follows the handshake within a second, and the latch must not close before it.
+      const isDue = route.peer.isIsthmus && this.core.now() - route.startedAt < SETTLE_MILLIS;
+      if (report === undefined && isDue) return `waiting for the report of "${route.peer.serverName}"`;
+      const found = report && down.find(([region]) => knownServers.links.isBehind(report, region));
+      if (found !== undefined) return `missing connections that "${route.peer.serverName}" has: ${found[1]}`;
     }
     return null;
+  }
+
+  /** Names the listed boxes and regions that are down, unless other servers report what they reach. #behind()
+   *  has then found that the same ones are down for them too. */
+  #unconfirmed(): string | null {
+    const { pair, routes, knownServers } = this.core;
+    const silent = routes.servers.find((route) => knownServers.links.reportOf(route) === undefined);
+    if (pair === null ? routes.servers.length > 0 && silent === undefined : pair.behindPeer !== null)
+      return null;
+    const regions = [...regionStates(this.core)].filter(
+      ([, { state, configured }]) => configured && state !== "up",
+    );
+    const down = [
+      ...knownServers.cluster.unreached.map(describeRoute),
+      ...regions.map(([region]) => this.#describe(region)),
+    ];
+    if (down.length === 0) return null;
+    const why =
+      silent === undefined
+        ? "no other server confirms an outage"
+        : `it is unknown what "${silent.peer.serverName}" reaches`;
+    return `missing connections, and ${why}: ${firstOf(down)}`;
+  }
+
+  /** Explains why a box without any route is not merely the first to start: another box is running, but the
+   *  handshake with it fails. A box that reaches all its regions can serve clients nevertheless. */
+  #refused(): string | null {
+    const { routes, knownServers } = this.core;
+    const [region] = this.#undialedRegions;
+    if (routes.servers.length > 0 || region === undefined) return null;
+    const box = knownServers.cluster.unreached.find(({ reason }) => MAY_BE_RUNNING.includes(reason));
+    return box === undefined ? null : `missing connections: ${describeRoute(box)}, ${this.#describe(region)}`;
+  }
+
+  /** The listed regions with a gateway to which this server has no working outbound connection. */
+  get #undialedRegions(): string[] {
+    const { gateways } = this.core;
+    if (gateways === null) return [];
+    const [own, dialed] = [gateways.options.identity.gateway, dialedGateways(gateways)];
+    const down = [...gateways.remotes.all.values()].filter(
+      ({ name, explicit }) => explicit && !dialed.has(name) && !isOwnRegion(own, name),
+    );
+    return [...new Set(down.map(({ name }) => regionOf(name)))];
   }
 
   #behindPeer(pair: Pair): string | null {
@@ -134,14 +202,16 @@ export class Readiness {
     if (hubs.size === 0 && peer.heartbeat!.accountsUp > 0)
       return `no account is configured, but "${peer.name}" has some; check leafnodes.remotes and its credentials`;
     const missing = [
-      ...behind.regions.map((region) => `region ${region}${this.#whyDown(region)}`),
+      ...behind.regions.map((region) => this.#describe(region)),
       ...behind.accounts.map(
         (account) => `account ${account}${detail(hubs.get(account)) || this.#fileFault(account)}`,
       ),
     ];
-    if (missing.length === 0) return null;
-    const more = missing.length > NAMED_MAX ? `, and ${missing.length - NAMED_MAX} more` : "";
-    return `missing connections that "${peer.name}" has: ${missing.slice(0, NAMED_MAX).join(", ")}${more}`;
+    return missing.length === 0 ? null : `missing connections that "${peer.name}" has: ${firstOf(missing)}`;
+  }
+
+  #describe(region: string): string {
+    return `region ${region}${this.#whyDown(region)}`;
   }
 
   /** Explains why a region is not connected in both directions. */
@@ -162,6 +232,15 @@ export class Readiness {
   get #hubs(): LeafRemote[] {
     return (this.core.leafs?.remotes.ofAccounts ?? []).filter(({ state }) => state !== "disabled");
   }
+}
+
+function firstOf(missing: readonly string[]): string {
+  const more = missing.length > NAMED_MAX ? `, and ${missing.length - NAMED_MAX} more` : "";
+  return missing.slice(0, NAMED_MAX).join(", ") + more;
+}
+
+function describeRoute({ name, lastError }: Remote<unknown, string>): string {
+  return `route ${name}${lastError === "" ? "" : ` (${lastError})`}`;
 }
 
 function detail(remote: Remote<unknown, string> | undefined): string {

@@ -232,7 +232,7 @@ describe("commands", () => {
     const admin = await start({ lame_duck_grace_period: "100s" });
     // The server runs until its last client has gone.
     const client = await connect({ servers: admin.ports.nats[0]!, reconnect: false });
-    await admin.ask("/-/lame-duck", POST);
+    await admin.ask("/-/lame-duck?force=1", POST);
     expect((await admin.json("/-/reload", POST))[0]).toBe(409);
     await client.close();
   });
@@ -240,7 +240,7 @@ describe("commands", () => {
   test("lame duck mode stops the server after its duration, and stop immediately, both with exit code 0", async () => {
     const first = await start({ lame_duck_grace_period: "200ms" });
     const client = await connect({ servers: first.ports.nats[0]!, reconnect: false });
-    expect(await first.json("/-/lame-duck", POST)).toEqual([202, { lame_duck: true }]);
+    expect(await first.json("/-/lame-duck?force=1", POST)).toEqual([202, { lame_duck: true }]);
     await client.closed();
     await until("Isthmus ends", () => !first.process.running);
     expect(first.process.exitCode).toBe(0);

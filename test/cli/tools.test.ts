@@ -69,7 +69,7 @@ describe("Isthmus", () => {
     // The process must not end while the tools are started one after the other.
     server = await IsthmusProcess.start(dir, { lame_duck_grace_period: "100s" });
     const client = await connect({ servers: server.ports.nats[0]! });
-    await server.ask("/-/lame-duck", { method: "POST" });
+    await server.ask("/-/lame-duck?force=1", { method: "POST" });
     const where = ["--admin", server.socket];
     const why = "failed to be ready for connections after 1ms: server";
     expect(await isthmus("healthcheck", ...where)).toMatchObject({ code: 1, out: `error: ${why}\n` });
@@ -115,6 +115,10 @@ describe("Isthmus", () => {
       'isthmus yield: unexpected argument "APP"; a server yields all of its accounts at once, so this command takes no argument\n',
     ]);
     expect(await run("drain")).toEqual([
+      1,
+      "isthmus drain: no other server could take over: this server has no route to another one; use --force to drain anyway\n",
+    ]);
+    expect(await run("drain", "--force")).toEqual([
       0,
       "entering lame duck mode: the server will close its clients gradually and then stop\n",
     ]);

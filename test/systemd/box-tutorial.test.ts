@@ -3,7 +3,7 @@
 
 import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
-import { readPage } from "../lab/page.ts";
+import { blocksOf, readPage, sectionOf } from "../lab/page.ts";
 import type { ServerProcess } from "../lab/process.ts";
 import { describeUnless } from "../lab/skip.ts";
 import { at, hosts, machines, prints, run, useFleet, WAIT_MILLIS, whyNoFleet } from "../lab/systemd/fleet.ts";
@@ -18,6 +18,9 @@ useFleet();
 const PAGE = readPage("docs/tutorials/gateway-box.md")
   .replace("server_name: gw-1\n", "$&lame_duck_duration: 30s\n")
   .replace(/^( +- )greet\n/m, '$&$1"probe.*"\n');
+const [DRAIN, RESTART] = blocksOf(
+  sectionOf(readPage("docs/how-to/box-checklist.md"), "Restarts and maintenance"),
+).map(({ text }) => text) as [string, string];
 const BOXES = ["gw-1.east", "gw-2.east"];
 const NATS_SERVERS = ["nats-1.west", "nats-2.west", "edge-1"];
 const PATHS = {
@@ -171,6 +174,35 @@ describeUnless(whyNoFleet, "the gateway box tutorial with Debian's nats-server:"
     await expectNamed(BOXES, "edge refused", "edge-1", from);
     await change("wrong-secret", "shop-secret");
     await isHealthy();
+  });
+
+  test("the checklist's restart stops without an outage at a box that returns behind a firewall", async () => {
+    const rules = `table inet fault {
+      chain in { type filter hook input priority 0; tcp dport { 6222, 7222 } drop; }
+      chain out { type filter hook output priority 0; tcp dport { 6222, 7222 } drop; }
+    }`;
+    // The box's host has no nft, so this borrows the program of another machine.
+    const nft = "chroot edge-1.example.com /usr/sbin/nft";
+    const firewall = (command: string) =>
+      run(`nsenter --net --target $(cat gw-1.east.example.com.pid) ${nft} '${command}'`);
+    await at("gw-1.east", DRAIN);
+    await allWork();
+    const from = Date.now();
+    await firewall(rules);
+    expect(await rejectionOf(at("gw-1.east", RESTART.replace("60", "10")))).toMatch(
+      /route gw-2.*region west/,
+    );
+    expect(await rejectionOf(at("gw-2.east", DRAIN))).toContain("no other server could take over");
+    await allWork();
+    const results = [...requests.log.matchAll(/^\S+ (\d+) failed$/gm)];
+    expect(results.filter(([, sent]) => Number(sent) >= from).map(([line]) => line)).toEqual([]);
+
+    await firewall("delete table inet fault");
+    await at("gw-1.east", RESTART);
+    const millis = await interruptionBy("the second box is drained", () => at("gw-2.east", DRAIN));
+    await at("gw-2.east", RESTART);
+    await isHealthy();
+    expect(millis).toBeLessThan(10_000);
   });
 
   test("all requests work within 10 s after their box loses power, and the other box names it", async () => {

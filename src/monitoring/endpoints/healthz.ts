@@ -139,6 +139,13 @@ export function whyNotReady(source: MonitorSource, anyRules = false): string | n
   return why ?? (anyRules || core.isTunnel ? null : core.readiness.otherRules());
 }
 
+/** The links to other servers do not show that clients or leaf nodes would refuse our certificate. */
+function expiredCertificate({ core, running }: MonitorSource): string | null {
+  const date = dateOf(core.environment.clock);
+  const expired = Object.entries(running().notAfter).find(([, at]) => at != null && at <= date);
+  return expired === undefined ? null : `the ${expired[0]} certificate has expired`;
+}
+
 /** /readyz responds with 503 and the reason until the server is ready, and again during shutdown. */
 export function readyz(
   source: MonitorSource,
@@ -147,7 +154,7 @@ export function readyz(
   const { core } = source;
   const error =
     whyNotReady(source, anyRules) ??
-    (now ? core.readiness.missing() : null) ??
+    (now ? (expiredCertificate(source) ?? core.readiness.missing()) : null) ??
     (active ? whyInactive(core) : null);
   if (error === null) return { status: 200, body: { status: "ok", ...roleFields(source) } };
   return { status: 503, body: { status: "unavailable", error, ...roleFields(source) } };

@@ -139,15 +139,26 @@ export class ClusterServers {
     );
   }
 
-  /** A route counts only after a failed attempt, because the list may include this server's own URL. Behind
-   *  NAT, even that URL can fail. */
-  get #failing(): RouteRemote[] {
+  /** The configured routes that are not known to lead to this server or to a connected one. Unlike states(),
+   *  this includes the routes that are still being dialed for the first time, and the dismissed ones. */
+  get unreached(): RouteRemote[] {
+    return this.#unconnected.filter(
+      (remote) =>
+        (remote.ownAddresses.size === 0 || remote.outage.attempts > 0) &&
+        !this.#entries.some((entry) => entry.since === null && leadsTo(remote, entry)),
+    );
+  }
+
+  /** This server's advertised URL is left out, because behind NAT it may be unable to dial itself. */
+  get #unconnected(): RouteRemote[] {
     const { routes } = this.core;
     const own = routes.options && authority(routes.options.identity.host, routes.options.identity.port);
-    return this.#configured.filter(
-      ({ outage, serverId, server }) =>
-        outage.attempts > 0 && !routes.isConnected(serverId) && server !== own,
-    );
+    return this.#configured.filter(({ serverId, server }) => !routes.isConnected(serverId) && server !== own);
+  }
+
+  /** A route counts only after a failed attempt, because the list may include this server's own URL. */
+  get #failing(): RouteRemote[] {
+    return this.#unconnected.filter(({ outage }) => outage.attempts > 0);
   }
 
   /** The failing routes that belong to no known server. */

@@ -1,6 +1,6 @@
 // Decides which servers are missing: those of other regions, those of our own cluster, and edge servers. The
-// problems, /statusz, the metrics and the log all read the result. It never affects what the server forwards.
-// Decision 74 has the reasons.
+// problems, /statusz, the metrics, the log and readiness all read the result. It never affects what the
+// server forwards. Decision 74 has the reasons.
 
 import { urlKey } from "../../connection/gateway/options.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
@@ -17,6 +17,7 @@ import type { GatewayState } from "../peers/reached-regions.ts";
 import { regionStates } from "../peers/region-states.ts";
 import type { Routes } from "../peers/routes.ts";
 import type { RouteSession } from "../route/session.ts";
+import { ClusterLinks } from "./cluster-links.ts";
 import { type ClusterServer, ClusterServers } from "./cluster-servers.ts";
 import { ConnectedPeers } from "./connected-peers.ts";
 import { EdgeServers } from "./edge-servers.ts";
@@ -42,6 +43,7 @@ interface KnownServersCore {
 
 export class KnownServers {
   readonly cluster: ClusterServers;
+  readonly links: ClusterLinks;
   readonly edges = new EdgeServers();
   readonly peers: ConnectedPeers;
   /** The remote clusters by gateway name. */
@@ -54,6 +56,7 @@ export class KnownServers {
 
   constructor(private readonly core: KnownServersCore) {
     this.cluster = new ClusterServers(core);
+    this.links = new ClusterLinks(core);
     this.peers = new ConnectedPeers(core);
   }
 
@@ -86,6 +89,7 @@ export class KnownServers {
 
   changesReceived(route: RouteSession, changes: PeerChanges, now: Millis): void {
     this.peers.received(route, changes, now);
+    if (changes.links !== null && route.peer.isIsthmus) this.links.received(route, changes.links);
     for (const name of changes.dismissed) this.#dismissHere(name);
   }
 
@@ -96,6 +100,7 @@ export class KnownServers {
     this.cluster.update();
     this.#updateInbounds(now);
     this.peers.share(now);
+    this.links.share();
     this.#updateRegions(isComplete, now);
     this.#updateEdges(isComplete, now);
   }

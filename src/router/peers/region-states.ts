@@ -28,9 +28,9 @@ const CHECK_MILLIS: Millis = 1_000;
 /** Returns the other regions that are configured, discovered or connected, sorted by name. */
 export function regionStates({ gateways, routes }: Links): Map<string, RegionState> {
   if (gateways === null) return new Map();
-  const { remotes, options, outbounds, inbounds } = gateways;
+  const { remotes, options, inbounds } = gateways;
   const own = options.identity.gateway;
-  const dialed = liveNames(outbounds.filter(({ confirmed }) => confirmed));
+  const dialed = dialedGateways(gateways);
   const accepted = liveNames([...inbounds].filter(({ ready }) => ready));
   // A region may connect to any server of our cluster, so add the inbound gateways of the other servers. A
   // nats-server does not report those. We assume that every gateway we have dialed is connected to it.
@@ -45,6 +45,11 @@ export function regionStates({ gateways, routes }: Links): Map<string, RegionSta
     states.set(region, { state: isUp ? "up" : isOneWay ? "one way" : "down", configured, gateways });
   }
   return states;
+}
+
+/** Returns the names of the gateways to which this server has a working outbound connection. */
+export function dialedGateways({ outbounds }: GatewayState): Set<string> {
+  return liveNames(outbounds.filter(({ confirmed }) => confirmed));
 }
 
 /** Returns these sessions' gateway names, leaving out disconnected resumable links and stalled links. */

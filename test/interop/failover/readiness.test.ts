@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isthmus } from "../../lab/admin.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
+import { commandAt } from "../../lab/monitoring/commands.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
 import type { Gatewayz } from "../../lab/monitoring/gatewayz.ts";
 import { Operator } from "../../lab/operator.ts";
@@ -247,6 +248,19 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     expect(await Promise.all(servers.map(readiness))).toEqual(["ok", "ok"]);
     const now = await isthmus("healthcheck", "--ready", "--timeout", "1", "--url", servers[0]!.monitorUrl);
     expect(now).toMatchObject({ code: 1, out: expect.stringContaining("not connected to the cluster") });
+  });
+
+  test("without its peer needs every region for healthcheck, and refuses a drain", async () => {
+    const except = { WEST: { stopped: true }, "east/2": { stopped: true } };
+    await using world = await World.start(descriptionOf({ ...LAYOUT, except }));
+    const first = world.member("east/1");
+    await eventually(async () => {
+      const { out } = await commandAt(first, "healthcheck", "--ready", "--timeout", "0.5");
+      expect(out).toContain("no other server confirms an outage: region WEST");
+    });
+    expect((await commandAt(first, "drain")).err).toContain("could take over: there is no standby");
+    await world.member("east/2").start();
+    await eventually(async () => expect((await commandAt(first, "drain")).code).toBe(0));
   });
 
   test("is never ready beside a server whose name does not belong to its pair", async () => {

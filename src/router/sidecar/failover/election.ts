@@ -223,6 +223,13 @@ export class Election {
   /** Makes this server yield at the next step. Returns null, or why it cannot yield. */
   yield(cause: PlannedCause, reach: Reach, now: Millis): string | null {
     if (this.isYielding) return null;
+    const refusal = this.whyNoYield(cause, reach, now);
+    if (refusal === null) this.#planned = cause;
+    return refusal;
+  }
+
+  /** Returns why the standby could not take over now, or null if it could. */
+  whyNoYield(cause: PlannedCause, reach: Reach, now: Millis): string | null {
     if (this.role !== "active") {
       const active = this.leader === null ? "" : ` but a standby; "${this.leader.name}" is active`;
       return `this server is not active${active}`;
@@ -235,7 +242,6 @@ export class Election {
       if (region !== undefined) return `the standby "${this.peer!.name}" cannot reach "${region}"`;
       if (compareReach(standby, reach) > 0) return `the standby "${this.peer!.name}" is missing an account`;
     }
-    this.#planned = cause;
     return null;
   }
 

@@ -120,6 +120,11 @@ export class Pair {
     return new BacklogCheck(linksToCheck(this.core, this.#forwardingHubs, cause), now);
   }
 
+  /** Returns why the standby could not take over all regions and accounts now, or null if it could. */
+  whyNoYield(now: Millis): string | null {
+    return this.election.whyNoYield("yield", this.#reach, now);
+  }
+
   /** Stands down, so that the standby takes over. Returns null, or why this server cannot yield. */
   yield(cause: PlannedCause, now: Millis): string | null {
     const refusal = this.election.yield(cause, this.#reach, now);

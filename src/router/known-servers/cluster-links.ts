@@ -1,0 +1,86 @@
+// Knows which regions and servers each other box of the cluster reaches. Readiness uses this to tell a fault
+// of this box from an outage that all boxes share, and a drain to find a box that could take over.
+
+import { hash6 } from "../../lib/digest.ts";
+import { regionOf } from "../../lib/region-name.ts";
+import { type LinksReport, peersLines } from "../../protocol/route-peers.ts";
+import type { GatewayState } from "../peers/reached-regions.ts";
+import { dialedGateways } from "../peers/region-states.ts";
+import type { Routes } from "../peers/routes.ts";
+import type { RouteSession } from "../route/session.ts";
+
+/** Stands for this cluster where a region is expected. No region has this name. */
+export const OWN_CLUSTER = "";
+
+interface Cluster {
+  readonly options: { readonly client: { readonly serverId: string } };
+  readonly gateways: GatewayState | null;
+  readonly routes: Pick<Routes, "servers">;
+}
+
+export class ClusterLinks {
+  /** The latest report that each route has delivered, and the latest line that it has been sent. */
+  readonly #received = new WeakMap<RouteSession, LinksReport>();
+  readonly #sent = new WeakMap<RouteSession, string>();
+  /** Counts the reasons why this box may stop soon: lame duck mode, and each drain that is being checked. */
+  #leaving = 0;
+
+  constructor(private readonly core: Cluster) {}
+
+  received(route: RouteSession, report: LinksReport): void {
+    this.#received.set(route, report);
+  }
+
+  /** Returns undefined for a nats-server, and for a box whose first report has not arrived yet. */
+  reportOf(route: RouteSession): LinksReport | undefined {
+    return this.#received.get(route);
+  }
+
+  /** Sends our report to each box that does not have it yet. A nats-server would misread the line as a change
+   *  of permissions. */
+  share(): void {
+    const routes = this.core.routes.servers.filter(({ peer }) => peer.isIsthmus);
+    if (routes.length === 0) return;
+    const links = { up: [...this.#own.keys()].sort(), leaving: this.#leaving > 0 };
+    const line = peersLines(this.core.options.client.serverId, { links });
+    for (const route of routes) {
+      if (this.#sent.get(route) !== line) route.egress.text(line);
+      this.#sent.set(route, line);
+    }
+  }
+
+  /** Tells the other boxes at once not to count on this one. Returns a function that takes that back. */
+  announceLeaving(): () => void {
+    this.#leaving++;
+    this.share();
+    return () => {
+      this.#leaving--;
+      this.share();
+    };
+  }
+
+  /** Whether the report has a link to this region, or within OWN_CLUSTER, that this box lacks. */
+  isBehind({ up }: LinksReport, region: string): boolean {
+    const [own, prefix] = [this.#own, hash6(region)];
+    return up.some((key) => key.startsWith(prefix) && !own.has(key));
+  }
+
+  /** Names a link of this box that the report lacks, or returns undefined if it has them all. */
+  lackedBy({ up }: LinksReport): string | undefined {
+    const theirs = new Set(up);
+    return [...this.#own].find(([key]) => !theirs.has(key))?.[1];
+  }
+
+  /** Describes each link of this box by its key in a report. The box lists itself too, so that all boxes of
+   *  a healthy cluster have the same keys. */
+  get #own(): Map<string, string> {
+    const { options, gateways, routes } = this.core;
+    const own = new Map<string, string>();
+    for (const name of gateways === null ? [] : dialedGateways(gateways))
+      own.set(hash6(regionOf(name)) + hash6(name), `region ${name}`);
+    own.set(hash6(OWN_CLUSTER) + hash6(options.client.serverId), "this server");
+    for (const { peer } of routes.servers)
+      own.set(hash6(OWN_CLUSTER) + hash6(peer.serverId), `"${peer.serverName}"`);
+    return own;
+  }
+}

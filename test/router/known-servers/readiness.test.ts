@@ -1,0 +1,168 @@
+// When a box is ready, and when it lets itself be drained, given what the other boxes report.
+
+import { describe, expect, test } from "bun:test";
+import { drain } from "../../../src/appliance/drain.ts";
+import type { DialFailure } from "../../../src/connection/session/close.ts";
+import { readPeerChanges } from "../../../src/protocol/route-peers.ts";
+import { REFUSED_DIAL } from "../../support/dial-failure.ts";
+import { routeInfoOf, url } from "../../support/test-server.ts";
+import { Box, WITH_B } from "./support.ts";
+
+const ALONE = "missing connections, and no other server confirms an outage";
+
+/** Starts boxes that list each other, themselves and the region B. All their first dials fail. */
+function boxes(count: number, routeFailure: DialFailure = REFUSED_DIAL) {
+  const names = Array.from({ length: count }, (_, at) => `gw-${at + 1}`);
+  return names.map((name) => {
+    const box = new Box(name, { ...WITH_B, route: { urls: names.map((host) => url(host, 6222)) } });
+    box.core.start(box.now);
+    for (const remote of box.routeDials.splice(0)) box.core.routes.dialFailed(remote, routeFailure, box.now);
+    box.failDial("B");
+    box.wait(2_000);
+    return box;
+  }) as [Box, Box, Box];
+}
+
+/** The answers of /readyz and of `healthcheck --ready`. */
+function readiness(box: Box): (string | null)[] {
+  box.pass(5);
+  const why = box.core.readiness.whyNot();
+  return [why, why ?? box.core.readiness.missing()];
+}
+
+const both = (text: string) => [expect.stringContaining(text), expect.stringContaining(text)];
+
+describe("the readiness of a box", () => {
+  test("that reaches nobody is enough for a load balancer, but not for a restart of the next box", () => {
+    const [one] = boxes(2);
+    const down = "route gw-2:6222 (connection refused), region B (B: connection refused)";
+    expect(readiness(one)).toEqual([null, `${ALONE}: ${down}`]);
+  });
+
+  test("without a route fails even if it reaches every region", () => {
+    const [one] = boxes(2);
+    one.dialB(["n1.b"]);
+    one.fromB("n1");
+    expect(readiness(one)).toEqual([null, `${ALONE}: route gw-2:6222 (connection refused)`]);
+  });
+
+  test("that a running box refuses is not enough for a load balancer, until it reaches its regions", () => {
+    const [one] = boxes(2, { reason: "TLS Handshake Failure", kind: "other", why: "expired" });
+    expect(readiness(one)).toEqual(both("missing connections: route gw-2:6222 (expired), region B"));
+    one.dialB(["n1.b"]);
+    expect(readiness(one)[0]).toBeNull();
+  });
+
+  test("that is alone needs its regions in both directions, and no route to itself", () => {
+    const one = new Box("gw-1", { ...WITH_B, route: { urls: [url("alias", 6222)] } });
+    one.dialB(["n1.b"]);
+    one.rawRoute(one.routeDials[0]!).send(routeInfoOf("gw-1"));
+    expect(readiness(one)).toEqual([null, expect.stringContaining(`${ALONE}: region B (it has not dialed`)]);
+    const inbound = one.fromB("n1");
+    expect(readiness(one)).toEqual([null, null]);
+    inbound.disconnect();
+    expect(readiness(one)).toEqual([null, expect.stringContaining(ALONE)]);
+  });
+
+  test("does not need a region or a box that is down for another box too", () => {
+    const [one, two] = boxes(3);
+    one.join(two);
+    expect(readiness(one)).toEqual([null, null]);
+  });
+
+  test("needs a region that another box has dialed, wherever that region has connected", () => {
+    const [one, two] = boxes(2);
+    two.dialB(["n1.b"]);
+    one.fromB("n1");
+    two.join(one);
+    one.wait(2_000);
+    expect(one.core.readiness.whyNot()).toBe('waiting for the report of "gw-2"');
+    expect(readiness(one)).toEqual(both('missing connections that "gw-2" has: region B'));
+    one.dialB(["n1.b"]);
+    expect(readiness(one)).toEqual([null, null]);
+  });
+
+  test("needs a box that another box reaches", () => {
+    const [one, two, three] = boxes(3);
+    two.join(three);
+    two.join(one);
+    expect(readiness(one)).toEqual(both('missing connections that "gw-2" has: route gw-3:6222'));
+  });
+
+  test("is unknown beside a nats-server while a region is down, whatever the other boxes say", () => {
+    const [one, two] = boxes(2);
+    one.join(two);
+    one.route("nats-3").send('INFO {"server_id":"Nnats-3","isthmus_peers":{"links":{"up":[]}}}');
+    expect(readiness(one)).toEqual([
+      null,
+      expect.stringContaining('unknown what "nats-3" reaches: region B'),
+    ]);
+    one.dialB(["n1.b"]);
+    expect(readiness(one)).toEqual([null, null]);
+  });
+
+  test("does not depend on links that another box invents", () => {
+    const [one, two] = boxes(2);
+    one.dialB(["n1.b"]);
+    two.outbound("C");
+    two.route("gw-9");
+    one.join(two);
+    expect(readiness(one)).toEqual([null, null]);
+  });
+
+  test("is not confirmed by a malformed report, and a report is bounded", () => {
+    for (const links of [null, 7, {}, { up: "all" }]) expect(readPeerChanges({ links }).links).toBeNull();
+    const up = [7, "short", ...Array.from({ length: 9_000 }, () => "abcdefABCDEF")];
+    expect(readPeerChanges({ links: { up } }).links!.up).toHaveLength(3_998);
+  });
+});
+
+describe("a drain", () => {
+  /** Drains these boxes at the same moment, and lets time pass until all have decided. */
+  async function drained(...all: Box[]): Promise<(string | null)[]> {
+    const times = { durationMillis: 30_000, gracePeriodMillis: 10_000 };
+    const results = Promise.all(
+      all.map((box) => {
+        const lameDuck = (): void => box.core.lameDuck(times, box.now, () => {});
+        return drain({ core: box.core, clock: box.core.environment.clock, planTurn() {}, lameDuck });
+      }),
+    );
+    do all[0]!.pass(1);
+    while ((await Promise.race([results, Bun.sleep(25)])) === undefined);
+    return results;
+  }
+
+  function cluster(): [Box, Box] {
+    const [one, two] = boxes(2);
+    one.join(two);
+    one.dialB(["n1.b"]);
+    return [one, two];
+  }
+
+  test("needs a box that reaches the same regions, and is not in lame duck mode", async () => {
+    const [one, two] = cluster();
+    expect(await drained(one)).toEqual(['"gw-2" does not reach region B']);
+    expect(one.core.lame).toBeNull();
+    expect(await drained(two)).toEqual([null]);
+    two.dialB(["n1.b"]);
+    expect(await drained(one)).toEqual(['"gw-2" is being drained too']);
+  });
+
+  test("of two boxes at the same moment stops at most one", async () => {
+    const [one, two] = cluster();
+    two.dialB(["n1.b"]);
+    one.pass(2);
+    expect(await drained(one, two)).toContainEqual(expect.stringContaining("is being drained too"));
+  });
+
+  test("counts neither on a box that has fallen silent nor on a nats-server", async () => {
+    const [one, two] = boxes(2);
+    const route = one.join(two);
+    one.route("nats-3");
+    one.pass(2);
+    route.answersPings = false;
+    expect(await drained(one)).toEqual([
+      '"gw-2" does not answer; it is unknown what "nats-3" reaches, because only a box reports that',
+    ]);
+  });
+});
