@@ -2,6 +2,7 @@
 // `bun run test systemd`. Each test begins and ends without a tunnel.
 
 import { afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
+import { blocksOf, readPage, sectionOf } from "../lab/page.ts";
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { at, prints, run, useFleet, whyNoFleet } from "../lab/systemd/fleet.ts";
 import { gatewayHolders, Mesh, property, put, startNatsHost } from "../lab/systemd/nats-hosts.ts";
@@ -14,6 +15,7 @@ const HOST = "east-1";
 const CONF = "/etc/nats-server.conf";
 const TUNNEL = "isthmus-tunnel@nats-server";
 const [ENABLE, DISABLE] = ["isthmus tunnel enable", "isthmus tunnel disable"];
+const RESTART = blocksOf(sectionOf(readPage("docs/how-to/tunnel-checklist.md"), "Restarts"))[0]!.text;
 const BREAK_CONF = `echo 'gateway {{' >>${CONF}`;
 
 const here = (command: string) => at(HOST, command);
@@ -204,6 +206,21 @@ describeUnless(whyNoFleet, "a tunnel under systemd:", () => {
       await expectHolder("nats-server");
       await mesh.losesNothing(() => here(DISABLE));
     }
+  });
+
+  test("the checklist does not restart a tunnel whose new key only root can read", async () => {
+    await here(ENABLE);
+    const pid = await pidOf(TUNNEL);
+    await here("cd /etc/nats/tls && mv tls.key old && install -m 600 old tls.key");
+    await prints(HOST, "isthmus status", /tls\.key/);
+    expect(await rejectionOf(here(RESTART))).toContain("tls.key");
+    expect(await pidOf(TUNNEL)).toBe(pid);
+    await here("cd /etc/nats/tls && mv old tls.key");
+    await prints(HOST, "isthmus status", /^no problems/);
+    await here(RESTART);
+    expect(await pidOf(TUNNEL)).not.toBe(pid);
+    await expectHolder("isthmus");
+    await here(DISABLE);
   });
 
   test("an upgrade restarts nothing, and a removal of the .deb takes the tunnel away first", async () => {
