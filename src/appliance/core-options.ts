@@ -16,7 +16,7 @@ import type { LeafListenOptions } from "../router/leaf/options.ts";
 import type { RouteOptions } from "../router/route/options.ts";
 import type { CoreOptions } from "../server/options.ts";
 import type { TunnelOptions } from "../tunnel/base/options.ts";
-import { gatewayAddress } from "./gateway-address.ts";
+import { announcedAddress } from "./announced-addresses.ts";
 import { type CredentialsSet, readCredentials } from "./secrets/credentials.ts";
 
 /** Number of slots in the cache of resolved subjects. */
@@ -101,7 +101,7 @@ function accountNames(
 function gatewayOptions({ gateway }: Configuration, self: ServerIdentity): CoreOptions["gateway"] {
   if (gateway === null) return null;
   const { name, listen, advertise, tls, tunnel, ...options } = gateway;
-  const address = gatewayAddress({ listen, advertise });
+  const address = announcedAddress({ listen, advertise });
   const required = { authRequired: options.user !== null, tlsRequired: tls !== null };
   return { ...options, identity: { ...self, ...address, ...required, gateway: name, url: urlKey(address) } };
 }
@@ -167,7 +167,7 @@ function routeOptions(configuration: Configuration, self: ServerIdentity): Route
   const { cluster, client, gateway, leaf, webSocket } = configuration;
   if (cluster === null) return null;
   const { listen, advertise, tls, ...options } = cluster;
-  const urlOf = (listener: ListenerAddresses): string => urlKey(gatewayAddress(listener));
+  const urlOf = (listener: ListenerAddresses): string => urlKey(announcedAddress(listener));
   const leafs = leaf?.listener ?? null;
   return {
     ...options,

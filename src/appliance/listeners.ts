@@ -11,7 +11,7 @@ import type { StagedListener } from "../connection/net/listener-set.ts";
 import { listenerTls } from "../connection/tls/settings.ts";
 import type { Log } from "../lib/log.ts";
 import { Stage } from "../lib/staged.ts";
-import { gatewayAddress } from "./gateway-address.ts";
+import { announcedAddress } from "./announced-addresses.ts";
 import type { TlsContexts } from "./secrets/tls-contexts.ts";
 
 /** The listeners' names in log lines. */
@@ -118,7 +118,7 @@ export class Listeners {
   }
 
   #logGateway({ name, listen, advertise, tunnel }: GatewayConfiguration, port: number): void {
-    const address = gatewayAddress({ listen: { ...listen, port }, advertise });
+    const address = announcedAddress({ listen: { ...listen, port }, advertise });
     this.log.info(`Gateway name is ${name}`);
     this.log.info(`Address for gateway "${name}" is ${formatAddress(address)}`);
     if (tunnel === null) return;

@@ -16,7 +16,7 @@ import { type BoundAddress, formatAddress } from "../config/schema/address.ts";
 import { issue, newKey } from "../connection/tls/issue.ts";
 import { causeOf, listenError } from "../lib/system-error.ts";
 import { hopAddress } from "../tunnel/base/loopback.ts";
-import { gatewayAddress } from "./gateway-address.ts";
+import { announcedAddress } from "./announced-addresses.ts";
 import { ServerCertificate } from "./server-certificate.ts";
 
 const LOOPBACK_CONNECT_MILLIS = 3_000;
@@ -34,7 +34,7 @@ export async function prepareHost(
   const listen = await boundAddress(gateway.listen);
   // Do not resolve a host name here: a nats-server advertises it as written, and its certificate may be valid
   // only for that name.
-  const advertise = gatewayAddress(gateway.listen.host === "0.0.0.0" ? { ...gateway, listen } : gateway);
+  const advertise = announcedAddress(gateway.listen.host === "0.0.0.0" ? { ...gateway, listen } : gateway);
   const [certFile, keyFile] = [`${path}.crt`, `${path}.key`];
   if (conf === null) requireSameHop(path, gateway);
   else requireOwnFile(path, conf.source.file);

@@ -9,7 +9,7 @@ import type { BoundAddress } from "../config/schema/address.ts";
  * 0.0.0.0 and :: are replaced by the first address of this machine that other machines can use, if there is
  * one. Source: nats-server, setGatewayInfoHostPort.
  */
-export function gatewayAddress(
+export function announcedAddress(
   { listen, advertise }: ListenerAddresses,
   interfaces = networkInterfaces(),
 ): BoundAddress {

@@ -2,8 +2,8 @@
 
 import { expect, test } from "bun:test";
 import type { NetworkInterfaceInfo } from "node:os";
+import { announcedAddress } from "../../src/appliance/announced-addresses.ts";
 import { coreOptions } from "../../src/appliance/core-options.ts";
-import { gatewayAddress } from "../../src/appliance/gateway-address.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import { urlKey } from "../../src/connection/gateway/options.ts";
 import { infoOf, SERVER_ID, TestServer, url } from "../support/test-server.ts";
@@ -25,13 +25,13 @@ test.each([
   ["0.0.0.0", LOOPBACK, "0.0.0.0"],
 ])("listening on %s", (host, interfaces, told) => {
   const listen = { host, port: 7222 };
-  expect(gatewayAddress({ listen, advertise: null }, interfaces)).toEqual({ host: told, port: 7222 });
+  expect(announcedAddress({ listen, advertise: null }, interfaces)).toEqual({ host: told, port: 7222 });
 });
 
 test("an advertised address has priority, and its port is optional", () => {
   const listen = { host: "0.0.0.0", port: 7222 };
   const told = (port: number | null) =>
-    gatewayAddress({ listen, advertise: { host: "gw.example.org", port } }, MACHINE);
+    announcedAddress({ listen, advertise: { host: "gw.example.org", port } }, MACHINE);
   expect(told(null)).toEqual({ host: "gw.example.org", port: 7222 });
   expect(told(443)).toEqual({ host: "gw.example.org", port: 443 });
 });
