@@ -266,12 +266,12 @@ export class Listener implements PortOwner {
     if (link.isClosed) return;
     const { session } = link;
     const { log } = this.driver.core.environment;
-    const name = session?.name ?? (this.kind === "gateway" ? ip : `${ip}:${port}`);
+    const name = session?.name ?? (this.kind === "gateway" ? ip : authority(ip, port));
     const hint = this.kind === "gateway" ? " (see gateway.tls on both sides)" : "";
     const line = `${name} - TLS${LOG_NAMES[this.kind]} handshake error: ${why}${hint}`;
     if (session !== null) session.lastError = `TLS handshake error: ${why}`;
     const kind = this.kind === "websocket" ? "client" : this.kind;
-    const fields = { kind, peer: `${ip}:${port}`, reason: "TLS Handshake Failure" };
+    const fields = { kind, peer: authority(ip, port), reason: "TLS Handshake Failure" };
     // Bun cannot abort a dial. After an outage, each dial that the peer has given up still connects, and is
     // then closed at once.
     const isAbandonedDial = kind === "gateway" && session === null && why === CLOSED_IN_HANDSHAKE;

@@ -5,6 +5,7 @@ import { createHash } from "node:crypto";
 import type { Socket } from "bun";
 import type { Millis } from "../../lib/clock.ts";
 import { S2_UNKNOWN_BLOCK_BYTES_MAX } from "../../lib/limits.ts";
+import { authority } from "../../lib/system-error.ts";
 import { Link } from "../link/link.ts";
 import type { Address, Session } from "../session/session.ts";
 import type { SessionTransport } from "../session/transport.ts";
@@ -203,7 +204,7 @@ class WebSocketLink extends Link {
 
   #refuse({ status, why }: HttpRefusal): void {
     const { ip, port } = this.#address;
-    const peer = `${ip}:${port}`;
+    const peer = authority(ip, port);
     const { log } = this.driver.core.environment;
     log.error(`${peer} - websocket handshake error: ${why}`, { kind: "client", peer });
     this.#respond(status);

@@ -5,6 +5,7 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { Count, makeCounters } from "../../lib/counters.ts";
 import type { Log, LogFields } from "../../lib/log.ts";
+import { authority } from "../../lib/system-error.ts";
 import { errorLine } from "../../protocol/fault.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
@@ -162,11 +163,11 @@ export abstract class Session {
 
   /** The peer's identity, for structured logs. */
   get fields(): LogFields {
-    return { peer: `${this.remote.ip}:${this.remote.port}`, kind: KIND_WORDS[this.kind], id: this.id };
+    return { peer: authority(this.remote.ip, this.remote.port), kind: KIND_WORDS[this.kind], id: this.id };
   }
 
   get name(): string {
-    return `${this.remote.ip}:${this.remote.port} - ${this.label}:${this.id}`;
+    return `${authority(this.remote.ip, this.remote.port)} - ${this.label}:${this.id}`;
   }
 
   // ---- input ----

@@ -14,6 +14,7 @@ import { Count } from "../../lib/counters.ts";
 import { HUB_SNAPSHOT_MILLIS, HUB_STALL_MILLIS_MAX, KEPT_INTEREST_BYTES_MAX } from "../../lib/limits.ts";
 import type { Random } from "../../lib/random.ts";
 import { namesServer } from "../../lib/region-name.ts";
+import { authority } from "../../lib/system-error.ts";
 import { jetStreamNameOf } from "../../protocol/subject/jetstream-name.ts";
 import {
   isLoopSubject,
@@ -175,7 +176,7 @@ export abstract class HubSession extends LeafSession {
 
   /** The hub as host:port. */
   get address(): string {
-    return `${this.url.host}:${this.url.port}`;
+    return authority(this.url.host, this.url.port);
   }
 
   /** Logs why the hub cannot be used, and closes the connection. `answer` is the text of an optional -ERR. */

@@ -3,6 +3,7 @@
 
 import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
+import { authority } from "../../lib/system-error.ts";
 import type { Connect } from "../../protocol/connect.ts";
 import type { RouteInfo } from "../../protocol/route-documents.ts";
 import type { RouteOptions } from "./options.ts";
@@ -36,7 +37,7 @@ export function serverRefusal(
   url: ServerUrl | null,
 ): RouteRefusal | null {
   const { cluster, serverId, serverName } = identity;
-  const where = url === null ? "a server" : `${url.host}:${url.port}`;
+  const where = url === null ? "a server" : authority(url.host, url.port);
   if (info.gateway !== "" || isClientPort || info.serverId === "") {
     return silent("Incorrect Port", `${where} is not a route port: use the other server's cluster.port`);
   }
