@@ -1,25 +1,35 @@
-// Determines the address at which other clusters reach this server.
+// Determines the addresses at which clients and other servers reach this server.
 
 import { networkInterfaces } from "node:os";
 import { advertisedAddress, type ListenerAddresses } from "../config/blocks/listener.ts";
 import type { BoundAddress } from "../config/schema/address.ts";
+import { isWildcard } from "../lib/host-name.ts";
+
+/** Loopback and link-local addresses, which other machines cannot use. */
+const LOCAL = /^(127\.|169\.254\.|::1$|fe[89ab][0-9a-f]:)/i;
 
 /**
- * Returns the advertised address. If none is configured, returns the listen address. The wildcard addresses
- * 0.0.0.0 and :: are replaced by the first address of this machine that other machines can use, if there is
- * one. Source: nats-server, setGatewayInfoHostPort.
+ * Returns the addresses that clients are told: the advertised address, or else the listen address. A wildcard
+ * address is replaced by all IPv4 and IPv6 addresses of this machine that other machines can use, of which
+ * there may be none. Source: nats-server, getConnectURLs.
  */
+export function announcedAddresses(
+  listener: ListenerAddresses,
+  interfaces = networkInterfaces(),
+): BoundAddress[] {
+  const { host, port } = listener.listen;
+  if (listener.advertise !== null || !isWildcard(host)) return [advertisedAddress(listener)];
+  return Object.values(interfaces)
+    .flatMap((addresses) => addresses ?? [])
+    .filter(({ address }) => !LOCAL.test(address))
+    .map(({ address }) => ({ host: address, port }));
+}
+
+/** Returns the one address that gateways are told: the first of `announcedAddresses`, or else the listen
+ *  address. Source: nats-server, setGatewayInfoHostPort. */
 export function announcedAddress(
-  { listen, advertise }: ListenerAddresses,
+  listener: ListenerAddresses,
   interfaces = networkInterfaces(),
 ): BoundAddress {
-  if (advertise !== null) return advertisedAddress({ listen, advertise });
-  if (listen.host !== "0.0.0.0" && listen.host !== "::") return listen;
-  const own = Object.values(interfaces)
-    .flatMap((addresses) => addresses ?? [])
-    .find(({ address, family, internal }) => {
-      const isLinkLocal = /^169\.254\.|^fe[89ab][0-9a-f]:/i.test(address);
-      return !internal && !isLinkLocal && (family === "IPv4" || listen.host === "::");
-    });
-  return own === undefined ? listen : { host: own.address, port: listen.port };
+  return announcedAddresses(listener, interfaces)[0] ?? listener.listen;
 }

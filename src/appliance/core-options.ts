@@ -9,6 +9,7 @@ import { advertisedAddress, type ListenerAddresses } from "../config/blocks/list
 import { GLOBAL_ACCOUNT } from "../config/blocks/users.ts";
 import { urlKey } from "../connection/gateway/options.ts";
 import { hash6 } from "../lib/digest.ts";
+import { isWildcard } from "../lib/host-name.ts";
 import { loginCluster } from "../lib/region-name.ts";
 import { NATS_VERSION } from "../lib/version.ts";
 import { runAtOnce } from "../monitoring/query/slices.ts";
@@ -16,7 +17,7 @@ import type { LeafListenOptions } from "../router/leaf/options.ts";
 import type { RouteOptions } from "../router/route/options.ts";
 import type { CoreOptions } from "../server/options.ts";
 import type { TunnelOptions } from "../tunnel/base/options.ts";
-import { announcedAddress } from "./announced-addresses.ts";
+import { announcedAddress, announcedAddresses } from "./announced-addresses.ts";
 import { type CredentialsSet, readCredentials } from "./secrets/credentials.ts";
 
 /** Number of slots in the cache of resolved subjects. */
@@ -152,23 +153,28 @@ function leafOptions(
 function leafListenOptions({ leaf, webSocket }: Configuration): LeafListenOptions | null {
   if (leaf === null || leaf.listener === null) return null;
   const { listen, advertise, noAdvertise, tls: _, ...options } = leaf.listener;
-  const urlsOf = (listener: ListenerAddresses | null): string[] => {
-    if (noAdvertise || listener === null) return [];
-    const address = advertisedAddress(listener);
-    // Do not advertise a wildcard address, because a leaf node would then dial its own host. Without an
-    // advertised address, the leaf node keeps using its configured URL.
-    return address.host === "0.0.0.0" || address.host === "::" ? [] : [urlKey(address)];
-  };
   const address = advertisedAddress({ listen, advertise });
-  return { ...options, ...address, urls: urlsOf(leaf.listener), webSocketUrls: urlsOf(webSocket) };
+  // A nats-server does not tell leaf nodes its own WebSocket addresses. They are often behind a reverse
+  // proxy, so only an address that the configuration names is announced.
+  const isNamed = webSocket !== null && !isWildcard(advertisedAddress(webSocket).host);
+  const webSocketUrls = isNamed && !noAdvertise ? urlsOf(webSocket) : [];
+  return { ...options, ...address, urls: leafUrls(leaf), webSocketUrls };
+}
+
+function urlsOf(listener: ListenerAddresses): string[] {
+  return announcedAddresses(listener).map(urlKey);
+}
+
+/** Returns at most one URL, because a nats-server ignores the leaf node URLs of a route that sends more. */
+function leafUrls(leaf: Configuration["leaf"]): string[] {
+  const listener = leaf?.listener ?? null;
+  return listener === null || listener.noAdvertise ? [] : urlsOf(listener).slice(0, 1);
 }
 
 function routeOptions(configuration: Configuration, self: ServerIdentity): RouteOptions | null {
   const { cluster, client, gateway, leaf, webSocket } = configuration;
   if (cluster === null) return null;
   const { listen, advertise, tls, ...options } = cluster;
-  const urlOf = (listener: ListenerAddresses): string => urlKey(announcedAddress(listener));
-  const leafs = leaf?.listener ?? null;
   return {
     ...options,
     identity: {
@@ -180,10 +186,10 @@ function routeOptions(configuration: Configuration, self: ServerIdentity): Route
       import: cluster.import,
       export: cluster.export,
       addresses: {
-        clients: cluster.noAdvertise || !client.hasListener ? [] : [urlOf(client)],
-        webSocket: cluster.noAdvertise || webSocket === null ? [] : [urlOf(webSocket)],
-        leafs: leafs === null || leafs.noAdvertise ? [] : [urlOf(leafs)],
-        gateway: gateway === null ? "" : urlOf(gateway),
+        clients: cluster.noAdvertise || !client.hasListener ? [] : urlsOf(client),
+        webSocket: cluster.noAdvertise || webSocket === null ? [] : urlsOf(webSocket),
+        leafs: leafUrls(leaf),
+        gateway: gateway === null ? "" : urlKey(announcedAddress(gateway)),
       },
     },
   };

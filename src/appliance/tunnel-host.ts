@@ -13,7 +13,9 @@ import type { ClusterFile } from "../config/nats-conf/cluster-file.ts";
 import { hopAddressIn, OWN_FILE, serverFileText } from "../config/nats-conf/server-file.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { type BoundAddress, formatAddress } from "../config/schema/address.ts";
+import { bindAddress, preferIpv4 } from "../connection/net/bind-address.ts";
 import { issue, newKey } from "../connection/tls/issue.ts";
+import { isWildcard } from "../lib/host-name.ts";
 import { causeOf, listenError } from "../lib/system-error.ts";
 import { hopAddress } from "../tunnel/base/loopback.ts";
 import { announcedAddress } from "./announced-addresses.ts";
@@ -34,7 +36,7 @@ export async function prepareHost(
   const listen = await boundAddress(gateway.listen);
   // Do not resolve a host name here: a nats-server advertises it as written, and its certificate may be valid
   // only for that name.
-  const advertise = announcedAddress(gateway.listen.host === "0.0.0.0" ? { ...gateway, listen } : gateway);
+  const advertise = announcedAddress(gateway);
   const [certFile, keyFile] = [`${path}.crt`, `${path}.key`];
   if (conf === null) requireSameHop(path, gateway);
   else requireOwnFile(path, conf.source.file);
@@ -86,15 +88,14 @@ function stateFolderBeside(path: string): string {
   return folder;
 }
 
-/** Returns the address on which a nats-server would listen. For 0.0.0.0, Go also listens on IPv6. For a host
- *  name, it uses the first IPv4 address. */
+/** Returns the address on which a nats-server would listen. Unlike `bindAddress`, it also asks name
+ *  servers. */
 export async function boundAddress({ host, port }: BoundAddress): Promise<BoundAddress> {
-  if (host === "0.0.0.0")
-    return { host: whyNoListener({ host: "::", port: 0 }) === null ? "::" : host, port };
+  if (isWildcard(host)) return { host: bindAddress(host), port };
   const all = await Bun.dns.lookup(host, { backend: "system" }).catch((error: Error) => {
     throw new Error(`gateway.listen: the host ${host} is not found: ${causeOf(error)}`);
   });
-  return { host: (all.find(({ family }) => family === 4) ?? all[0]!).address, port };
+  return { host: preferIpv4(all.map(({ address }) => address))!, port };
 }
 
 /** Throws an Error if the nats-server and its tunnel could not connect over loopback. The ports are tested on

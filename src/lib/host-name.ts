@@ -4,3 +4,8 @@
 export function withoutBrackets(host: string): string {
   return host.replace(/^\[(.*)\]$/, "$1");
 }
+
+/** Whether the host is 0.0.0.0 or ::, in any spelling. A listener on either accepts on all addresses. */
+export function isWildcard(host: string): boolean {
+  return host === "0.0.0.0" || /^(0*:){2,7}0*$/.test(host);
+}

@@ -1,6 +1,7 @@
 // One HTTP listener of the monitoring server, with or without TLS.
 
 import type { BoundAddress } from "../config/schema/address.ts";
+import { bindAddress } from "../connection/net/bind-address.ts";
 import { type PortOwner, REOPEN_MILLIS } from "../lib/staged.ts";
 import { authority, listenError } from "../lib/system-error.ts";
 import { errorResponse } from "./response.ts";
@@ -88,7 +89,7 @@ export class HttpListener implements PortOwner {
     // As in nats-server, client certificates are not requested.
     const tls = context === undefined ? {} : { tls: { ...context.server, requestCert: false } };
     return Bun.serve({
-      hostname: host,
+      hostname: bindAddress(host),
       port,
       development: false,
       ...tls,

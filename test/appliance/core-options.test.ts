@@ -112,8 +112,8 @@ describe("URLs sent to leaf nodes", () => {
       "':-1', advertise: 'hub.example.org:443'",
       ["hub.example.org", 17422, ["hub.example.org:17422"], ["hub.example.org:443"]],
     ],
-    // A wildcard address is not advertised, because other servers can't dial it.
-    ["'0.0.0.0:-1'", "'[::]:-1'", ["0.0.0.0", 17422, [], []]],
+    // A WebSocket listener on a wildcard address is not advertised.
+    ["'h:-1'", "'[::]:-1'", ["h", 17422, ["h:17422"], []]],
     ["'h:-1', no_advertise: true", "'h:-1'", ["h", 17422, [], []]],
   ])("listening on %s and %s", (leaf, webSocket, told) => {
     expect(urlsOf(leaf, webSocket)).toEqual(told as never);

@@ -23,7 +23,7 @@ export const CLIENTS = {
   ...listenerKeys("clients", {}, undefined, `${CLIENT_PORT}; a sidecar has no listener`),
   client_advertise: key(
     advertise(),
-    "host or host:port announced to clients (default: the listen address).",
+    "host or host:port announced to clients (default: the listen address, or all local ones for 0.0.0.0).",
     { later: true },
   ),
   tls: key(

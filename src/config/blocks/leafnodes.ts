@@ -129,7 +129,7 @@ const LISTENER = {
   ...listenerKeys("leaf node connections", {}, 7422),
   advertise: key(
     advertise(),
-    "host or host:port that leaf nodes use to connect (default: the listen address).",
+    "host or host:port that leaf nodes use to connect (default: the listen address, or a local one for 0.0.0.0).",
     { aliases: ["leafnode_advertise"], restart: true },
   ),
   no_advertise: key(flag(), "Does not announce this server's address to leaf nodes.", {

@@ -1,7 +1,7 @@
 // Lists all listeners that a configuration opens, with the keys that define them, and detects port
 // collisions.
 
-import { withoutBrackets } from "../../lib/host-name.ts";
+import { isWildcard, withoutBrackets } from "../../lib/host-name.ts";
 import type { AdvertisedAddress, BoundAddress } from "../schema/address.ts";
 import type { Locations, Path } from "../schema/diagnostic.ts";
 import { type ClientSettings, clientPort } from "./clients.ts";
@@ -128,8 +128,4 @@ export function collide(a: BoundAddress, b: BoundAddress): boolean {
 
 function canonicalHost(host: string): string {
   return host.toLowerCase() === "localhost" ? LOOPBACK : host.toLowerCase();
-}
-
-function isWildcard(host: string): boolean {
-  return host === "0.0.0.0" || host === "::";
 }

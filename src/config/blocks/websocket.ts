@@ -58,7 +58,7 @@ export const WEBSOCKET = block(
     ...listenerKeys("WebSocket connections", {}),
     advertise: key(
       advertise(),
-      "host or host:port announced for WebSocket connections (default: the listen address).",
+      "host or host:port announced for WebSocket connections (default: the listen address, or all local ones).",
       { restart: true },
     ),
     no_tls: key(flag(), "Accepts ws:// connections without TLS. Either no_tls or tls is required.", {

@@ -30,7 +30,8 @@ async function resolve(host: string): Promise<readonly string[]> {
   return listed.length > 0 ? listed : askNameServers(host);
 }
 
-function addressesInHostsFile(host: string): string[] {
+/** Returns the addresses that /etc/hosts lists for a name. */
+export function addressesInHostsFile(host: string): string[] {
   const unrooted = (name: string): string => name.toLowerCase().replace(/\.$/, "");
   const wanted = unrooted(host);
   return linesOf("/etc/hosts")

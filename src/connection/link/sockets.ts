@@ -3,6 +3,7 @@
 
 import type { Socket, TCPSocketConnectOptions, TCPSocketListener, TCPSocketListenOptions } from "bun";
 import { SocketOptions } from "../linux/socket-options.ts";
+import { bindAddress } from "../net/bind-address.ts";
 import type { Link } from "./link.ts";
 import { sharedLookup } from "./lookup.ts";
 import type { TcpOptions } from "./tcp-connection.ts";
@@ -21,7 +22,7 @@ export interface Sockets {
 }
 
 export const SYSTEM_SOCKETS: Sockets = {
-  listen: (options) => Bun.listen(options),
+  listen: (options) => Bun.listen({ ...options, hostname: bindAddress(options.hostname) }),
   connect: (options) => Bun.connect(options),
   lookup: sharedLookup(),
   openOptions: SocketOptions.open,

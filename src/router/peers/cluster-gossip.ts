@@ -56,7 +56,7 @@ export class ClusterGossip {
    *  left. */
   addressesChanged({ clients, webSocket, leafs, gateway }: ServerAddresses, now: Millis): void {
     if (gateway !== "") this.core.gateways?.announceUrls();
-    if (leafs.length > 0) this.core.leafs?.announceUrls();
+    if (leafs.length + webSocket.length > 0) this.core.leafs?.announceUrls();
     if (clients.length + webSocket.length > 0) this.core.clients.renew(now);
   }
 

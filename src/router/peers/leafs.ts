@@ -43,7 +43,7 @@ const RESUMABLE_LEAFS_MAX = 500;
 
 interface LeafsCore extends PeerCore, Pick<RoutingCore, "traffic"> {
   readonly options: { readonly accounts: AccountsOptions; readonly client: { readonly serverId: string } };
-  readonly routes: Pick<Routes, "ready">;
+  readonly routes: Pick<Routes, "ready" | "options">;
   readonly gateways: Pick<Gateways, "regions" | "identities" | "outbounds" | "leafJoined"> | null;
   readonly failover: Failover;
   readonly inspector: Inspector;
@@ -184,10 +184,15 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
   /** The options of the listener, with the URLs of the whole cluster. */
   get #listen(): LeafListenOptions | null {
     const { listen } = this.options;
-    const others = this.core.routes.ready.flatMap(({ peer }) => peer.addresses.leafs);
-    return listen === null || others.length === 0
-      ? listen
-      : { ...listen, urls: [...new Set([...listen.urls, ...others])] };
+    const { routes } = this.core;
+    const others = routes.ready.map(({ peer }) => peer.addresses);
+    if (listen === null || others.length === 0) return listen;
+    const webSockets = routes.options?.noAdvertise ? [] : others.flatMap(({ webSocket }) => webSocket);
+    return {
+      ...listen,
+      urls: [...new Set([...listen.urls, ...others.flatMap(({ leafs }) => leafs)])],
+      webSocketUrls: [...new Set([...listen.webSocketUrls, ...webSockets])],
+    };
   }
 
   /** Call it when the URLs of this cluster have changed: advertises the new ones to accepted leaf nodes. */
