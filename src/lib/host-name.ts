@@ -9,3 +9,8 @@ export function withoutBrackets(host: string): string {
 export function isWildcard(host: string): boolean {
   return host === "0.0.0.0" || /^(0*:){2,7}0*$/.test(host);
 }
+
+/** Removes the final dot of a fully qualified name. It matters only to the resolver. */
+export function withoutFinalDot(host: string): string {
+  return host.replace(/\.$/, "");
+}

@@ -1,5 +1,6 @@
 // Fetches an account's JWT from a URL resolver. Source: client-and-auth.md §4.1.
 
+import { withoutFinalDot } from "../../lib/host-name.ts";
 import { causeOf } from "../../lib/system-error.ts";
 import type { TlsFiles } from "../tls/certificate.ts";
 import { checkServerName } from "../tls/context.ts";
@@ -34,9 +35,12 @@ export async function fetchAccount(
   try {
     const tls = readTls();
     const checks = tls?.insecure ? { rejectUnauthorized: false } : VERIFIED;
+    // Bun would keep a final dot in the server name, which a resolver that is written in Go refuses.
+    const { hostname } = new URL(url);
+    const name = hostname.endsWith(".") ? { serverName: withoutFinalDot(hostname) } : {};
     const answer = await fetch(`${url}${key}`, {
       signal: AbortSignal.timeout(FETCH_MILLIS),
-      tls: { ...(tls && fileOptions(tls)), ...checks },
+      tls: { ...(tls && fileOptions(tls)), ...checks, ...name },
     });
     if (!answer.ok) {
       await answer.body?.cancel();

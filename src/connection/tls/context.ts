@@ -6,6 +6,7 @@ import { isIP } from "node:net";
 import { isDeepStrictEqual } from "node:util";
 import type { TLSOptions } from "bun";
 import type { Millis } from "../../lib/clock.ts";
+import { withoutFinalDot } from "../../lib/host-name.ts";
 import type { CertificateNames } from "../session/transport.ts";
 import {
   isIssuedBy,
@@ -113,7 +114,9 @@ export class TlsContext {
   }
 
   /** Client options for a connection whose socket we cannot inspect, so that Bun must verify the server. */
-  verifiedClient(serverName: string): TLSOptions {
+  verifiedClient(name: string): TLSOptions {
+    // Go refuses a handshake whose server name ends in a dot. Source: RFC 6066 §3.
+    const serverName = withoutFinalDot(name);
     return { ...bunOptions(this.#options), serverName, rejectUnauthorized: !this.#options.insecure };
   }
 
@@ -254,7 +257,7 @@ function refusalWithoutChain(
 export function isFor(certificate: X509Certificate | undefined, names: ServerNames): boolean {
   const find = (name: string): string | undefined => {
     if (isIP(name) !== 0) return certificate?.checkIP(name);
-    const host = name.replace(/\.$/, "");
+    const host = withoutFinalDot(name);
     const wildcard = host.replace(/^[^.]+\./, "*.");
     return certificate?.checkHost(host, EXACT_MATCH) ?? certificate?.checkHost(wildcard, EXACT_MATCH);
   };

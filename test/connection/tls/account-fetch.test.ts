@@ -1,6 +1,6 @@
 // The certificate of an account resolver.
 
-import { afterAll, expect, test } from "bun:test";
+import { afterAll, expect, spyOn, test } from "bun:test";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -35,6 +35,12 @@ describeUnless(why, "the certificate of a resolver", () => {
       expect(fetched.jwt).toBe(jwt);
     },
   );
+
+  test("a final dot is not sent as a part of the server name", async () => {
+    using sent = spyOn(globalThis, "fetch").mockResolvedValue(new Response("jwt"));
+    await fetchAccount("https://resolver.example.com./", "KEY", () => null);
+    expect(sent.mock.calls[0]![1]).toMatchObject({ tls: { serverName: "resolver.example.com" } });
+  });
 
   test("a certificate that is signed with SHA-1 is refused", async () => {
     const { cert, key, ca } = await tlsOf(new Authority(dir, "old").tls("resolver", { digest: "sha1" }));
