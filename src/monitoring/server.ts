@@ -125,16 +125,14 @@ export class MonitorServer {
     }
   }
 
-  /** Handles a request. The admin socket calls this too, with its own base path and time budget. */
+  /** Handles a request. The admin socket calls this too, with its own base path and time budget. As in
+   *  nats-server, the method makes no difference: HAProxy, for one, checks health with OPTIONS. */
   answer(
     request: Request,
     basePath = this.#options.basePath,
     budget = this.#budget,
   ): Response | Promise<Response> {
-    const { method, url } = request;
-    if (method !== "GET" && method !== "HEAD")
-      return errorResponse(405, "method not allowed", { Allow: "GET, HEAD" });
-    if (url.length > URL_BYTES_MAX) return errorResponse(414, "URI too long");
+    if (request.url.length > URL_BYTES_MAX) return errorResponse(414, "URI too long");
     const parsed = requestUrl(request);
     // Tools that append `/varz` to a URL with a trailing slash rely on this redirect of Go's ServeMux. The
     // parser has already resolved `.` and `..`. With one leading slash, the target cannot name another host.

@@ -98,7 +98,7 @@ describe("the socket", () => {
     const admin = await start();
     const monitor = admin.ports.monitoring[0]!;
     for (const path of ["reload", "plan", "reopen", "lame-duck", "stop", "kick?cid=1", "yield"]) {
-      expect((await fetch(`${monitor}/-/${path}`, POST)).status).toBe(405);
+      expect((await fetch(`${monitor}/-/${path}`, POST)).status).toBe(404);
     }
     for (const path of ["config", "log", "state", "log-level", "tap"]) {
       expect((await fetch(`${monitor}/-/${path}`)).status).toBe(404);
@@ -321,7 +321,6 @@ test("an unknown path returns 404, and a wrong method 405", async () => {
   const get = await admin.ask("/-/reload");
   expect([get.status, get.headers.get("allow")]).toEqual([405, "POST"]);
   expect((await admin.ask("/-/log-level", { method: "DELETE" })).status).toBe(405);
-  expect((await admin.ask("/varz", { method: "POST" })).status).toBe(405);
 });
 
 testUnless(

@@ -118,10 +118,14 @@ test("unknown paths return 404 with nats-server's text", async () => {
   }
 });
 
-test("methods other than GET and HEAD are rejected", async () => {
+test("every method is answered like GET, and HEAD without a body", async () => {
   for (const method of ["POST", "PUT", "DELETE", "PATCH", "OPTIONS"]) {
     const answer = await ask("/varz", { method });
-    expect(`${method} ${answer.status} ${answer.headers.get("allow")}`).toBe(`${method} 405 GET, HEAD`);
+    expect([method, answer.status, await answer.text()]).toEqual([
+      method,
+      200,
+      expect.stringContaining("server_id"),
+    ]);
   }
   const head = await ask("/varz", { method: "HEAD" });
   expect(head.status).toBe(200);
@@ -181,7 +185,6 @@ describe("the dashboard", () => {
     for (const path of ["/ui/nope", "/ui/../server.ts", "/ui/main.tsx", "/uix", "/ui/app.js/"]) {
       expect(`${path} ${(await ask(path)).status}`).toBe(`${path} 404`);
     }
-    expect((await ask("/ui/", { method: "POST" })).status).toBe(405);
     await server.stop();
     start("/nats");
     const moved = await ask("/ui", { redirect: "manual" });

@@ -1,6 +1,8 @@
 // A health check answers each option as a nats-server does, over HTTP and in the system account.
 
 import { expect, setDefaultTimeout, test } from "bun:test";
+import { connect } from "node:net";
+import { text } from "node:stream/consumers";
 import { encodeOperator } from "@nats-io/jwt";
 import { createOperator } from "@nats-io/nkeys";
 import type { Member } from "../../lab/member.ts";
@@ -10,7 +12,7 @@ import { loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
 import type { Keys } from "../../lab/topology/world.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -44,6 +46,19 @@ describeWith("a health check", ["isthmus", "2.15"], () => {
   async function startBoth(keys: Keys): Promise<void> {
     await world.startAll([world.add("nats", "2.15", keys), world.add("isthmus", "isthmus", keys)]);
   }
+
+  test("succeeds with HAProxy's request, which uses OPTIONS and has no Host header", async () => {
+    await startBoth({});
+    for (const { ports } of world.members()) {
+      for (const path of ["/healthz", "/"]) {
+        await eventually(async () => {
+          const socket = connect(ports.monitor, "127.0.0.1");
+          socket.write(`OPTIONS ${path} HTTP/1.0\r\n\r\n`);
+          expect(await text(socket)).toMatch(/^HTTP\/1\.[01] 200 /);
+        });
+      }
+    }
+  });
 
   /** Compares the responses with and without details, and checks that nats-server's status is `status`. */
   async function expectSameOverHttp(options: Options, status: number): Promise<void> {
