@@ -5,7 +5,7 @@ import type { TlsConfiguration } from "../../config/blocks/tls.ts";
 import { isAddress } from "../../connection/dialing/tls-name.ts";
 import { leadsToAuthority, type TlsFiles, validityOf } from "../../connection/tls/certificate.ts";
 import { isFor, type TlsContext } from "../../connection/tls/context.ts";
-import { unsupportedInChain, unsupportedInOwn } from "../../connection/tls/unsupported.ts";
+import { unsupportedInChain, unsupportedInOwn, unsupportedUsage } from "../../connection/tls/unsupported.ts";
 import type { Millis } from "../../lib/clock.ts";
 
 const FOREIGN = "is not signed by an authority of ca_file";
@@ -44,10 +44,11 @@ export function checkKeepsName(inUse: TlsFiles, next: TlsFiles, advertised: stri
     );
 }
 
-/** Throws an Error if, with these files, Isthmus and a nats-server would admit different gateways. A tunnel
- *  is checked more strictly: its CAs must work for every peer that its nats-server would admit. */
+/** Throws an Error if, with these files, Isthmus and a nats-server would admit different gateways or routes.
+ *  A tunnel is checked more strictly: its CAs must work for every peer that its nats-server would admit. */
 export function checkSupported({ who, tls, isTunnel }: Omit<TlsUse, "context">, files: TlsFiles): void {
-  const ofOwn = who.startsWith("gateway") ? unsupportedInOwn(files) : null;
+  const ofRoutes = who === "routes" ? unsupportedUsage(files) : null;
+  const ofOwn = who.startsWith("gateway") ? unsupportedInOwn(files) : ofRoutes;
   if (ofOwn !== null) throw new Error(`Isthmus cannot use ${tls.certFile}, because it ${ofOwn}`);
   const ofChain = isTunnel ? unsupportedInChain(files) : null;
   if (ofChain !== null) throw new Error(`a tunnel cannot verify peers as nats-server does: ${ofChain}`);
@@ -72,7 +73,7 @@ export function dateProblem({ cert }: TlsFiles, date: Millis): string | null {
   return from > date ? `is not valid before ${dateText(from)}` : null;
 }
 
-/** Returns warnings about the names and the CA of a certificate. */
+/** Returns warnings about the names, the CA and the usages of a certificate. */
 export function certificateWarnings(use: TlsUse): string[] {
   const { context, advertised, tls } = use;
   const problems: string[] = [];
@@ -84,6 +85,9 @@ export function certificateWarnings(use: TlsUse): string[] {
   if (!("verify" in tls) && isForeign(context.files)) {
     problems.push(`${FOREIGN}: peers with the same ca_file will refuse it`);
   }
+  // This is not an error, because the certificate works as long as every peer is a nats-server.
+  const usage = use.who.startsWith("leafnodes") ? unsupportedUsage(context.files) : null;
+  if (usage !== null) problems.push(`${usage}: Isthmus refuses a peer with such a certificate`);
   return problems.map((problem) => aboutCertificate(use, problem));
 }
 

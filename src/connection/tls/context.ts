@@ -288,6 +288,7 @@ function expiryOrNull(pem: string): Millis | null {
 function reasonOf(error: Error | null | undefined): string {
   const message = error?.message ?? "handshake failed";
   if ((error as { code?: string } | null | undefined)?.code === "ECONNRESET") return CLOSED_IN_HANDSHAKE;
+  if (message.endsWith(":KEY_USAGE_BIT_INCORRECT")) return "certificate lacks the key usage digitalSignature";
   return /:(HTTP_REQUEST|HTTPS_PROXY_REQUEST|WRONG_VERSION_NUMBER)\b/.test(message) ? NOT_TLS : message;
 }
 

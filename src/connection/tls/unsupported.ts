@@ -20,12 +20,20 @@ const DNS_NAME_TAG = 0x82;
 const ANY_PURPOSE = "has anyExtendedKeyUsage in place of serverAuth and clientAuth";
 
 /** Returns why a gateway cannot use its own certificate, such as "lacks …"; null if it can. */
-export function unsupportedInOwn({ cert }: TlsFiles): string | null {
-  const [own] = certificatesIn(cert);
+export function unsupportedInOwn(files: TlsFiles): string | null {
+  const [own] = certificatesIn(files.cert);
   if (own === undefined) return null;
   // With such a certificate, a nats-server demands an OCSP staple from each peer without being configured to.
   if (childrenOf(extensionOf(own, "tlsFeature")).some(({ content }) => content[0] === STATUS_REQUEST))
     return "has the extension Must-Staple (OCSP)";
+  return unsupportedUsage(files);
+}
+
+/** Returns why Isthmus would refuse a peer with the usages of our own certificate, although nats-server
+ *  accepts them; null if it would not. */
+export function unsupportedUsage({ cert }: TlsFiles): string | null {
+  const [own] = certificatesIn(cert);
+  if (own === undefined) return null;
   if (((keyUsageOf(own) ?? DIGITAL_SIGNATURE) & DIGITAL_SIGNATURE) === 0)
     return "lacks the key usage digitalSignature";
   return reliesOnAnyPurpose(own) ? ANY_PURPOSE : null;
