@@ -41,8 +41,9 @@ The following conventions apply to values:
 - **File names** are used as they are written, except for the \`credentials\` of a leaf node remote. As in
   nats-server, that path may begin with \`~\` and contain \`$NAME\` or \`\${NAME}\`, where an undefined
   variable is empty.
-- **Quotes** are required around a string that begins with \`$\` or \`*\`. For example, \`"$SYS"\` is the name
-  of an account, but \`$SYS\` is a variable. Also quote the subject \`">"\`, and a string of digits.
+- **Quotes** are required around a string that begins with \`$\` or \`*\`, around the subject \`">"\`,
+  and around a string of digits. In YAML, NATS's own names need none: the accounts \`$SYS\` and \`$G\`, and
+  subjects such as \`$JS.API.>\` and \`$KV.>\`. A variable with the same name takes precedence.
 - **Secrets** can be kept in separate files: use \`password_file\` instead of \`password\`, \`token_file\`
   instead of \`token\`, and so on. A secret's file must contain a single line. When it changes, Isthmus reads
   the new secret, but does not reload the rest of the configuration.

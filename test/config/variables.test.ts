@@ -81,6 +81,26 @@ describe("the path of a remote's credentials", () => {
   });
 });
 
+describe("unquoted text that begins with $", () => {
+  const denying = (subject: string): string =>
+    `authorization:\n  users:\n  - user: a\n    password: b\n    permissions:\n      publish:\n        deny:\n        - ${subject}`;
+
+  test.each(["$JS.API.>", "$SYS.REQ.*.PING", "$KV.orders.>", "$O.files.>"])("%s is a subject", (subject) => {
+    expect(configuration(denying(subject))).toEqual(configuration(denying(`"${subject}"`)));
+  });
+
+  test("$SYS is an account, unless there is such a variable", () => {
+    const text = "accounts: [A]\nsystem_account: $SYS";
+    expect(configuration(text).accounts.systemAccount).toBe("$SYS");
+    expect(configuration(text, { environment: { SYS: "A" } }).accounts.systemAccount).toBe("A");
+  });
+
+  test.each([denying("$TENANT.>"), denying("$JSON"), "authorization: {token: $SYS}"])(
+    "is an unset variable in %j",
+    (text) => expect(diagnostics(text)).toContainEqual(expect.stringContaining("is not set")),
+  );
+});
+
 describe("diagnostics", () => {
   test("an unset variable within a URL", () => {
     expect(diagnostics(`gateway: {name: A, gateways: [{name: B, url: "nats://g:\${NO}@h"}]}`)).toContain(

@@ -134,6 +134,8 @@ class YamlFile {
     const name = source.slice(1);
     const found = valueOfVariable(name, kind, this.environment);
     if (found !== null) return { is: "scalar", value: found.value, source, origin: source };
+    if (NATS_NAME.test(source) && kind.secret === undefined)
+      return { is: "scalar", value, source, origin: null };
     const hint = `set it, or write a text that begins with $ in quotes: "${source}"`;
     return this.#fail(node, path, `environment variable ${name} is not set; ${hint}`);
   }
@@ -179,6 +181,13 @@ function syntaxMessage(error: YAMLError): string {
 
 /** A bcrypt hash starts like a variable but is not one; nats-server makes the same exception for `$2a$`. */
 const BCRYPT = /^\$2[abxy]\$/;
+
+/**
+ * The accounts and subjects of NATS that begin like a variable. Programs that write YAML, such as Ansible, do
+ * not quote them. Any other text stays an error: taken literally, `$TENANT.>` in a deny list would deny
+ * nothing.
+ */
+const NATS_NAME = /^\$((G|SYS)$|(JSC?|KV|MQTT|NRG|O|SRV|SYS)\.)/;
 
 /** Reports whether an unquoted text names a variable. */
 function isVariable(text: string): boolean {
