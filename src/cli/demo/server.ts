@@ -66,6 +66,6 @@ export function connectAs(user: string, address: string): Promise<NatsConnection
 /** Asks the monitoring port at `http` for the server's gateways, and their interest in one account. */
 export async function gatewayzOf(http: string, account: string): Promise<Gatewayz> {
   const signal = AbortSignal.timeout(STEP_MILLIS);
-  const response = await fetch(`http://${http}/gatewayz?acc_name=${account}`, { signal });
+  const response = await fetch(`http://${http}/gatewayz?acc_name=${account}`, { signal, proxy: false });
   return (await response.json()) as Gatewayz;
 }

@@ -69,7 +69,7 @@ export class ServerMonitor {
 }
 
 async function sample(varz: URL, signal: AbortSignal): Promise<Sample> {
-  const response = await fetch(varz, { signal });
+  const response = await fetch(varz, { signal, proxy: false });
   if (!response.ok) throw new Error(`status ${response.status}`);
   const figures = (await response.json().catch(() => null)) as Sample | null;
   if (typeof figures?.cpu !== "number" || typeof figures.mem !== "number")

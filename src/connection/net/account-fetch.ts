@@ -41,6 +41,8 @@ export async function fetchAccount(
     const answer = await fetch(`${url}${key}`, {
       signal: AbortSignal.timeout(FETCH_MILLIS),
       tls: { ...(tls && fileOptions(tls)), ...checks, ...name },
+      // Like nats-server, ignore HTTP_PROXY and HTTPS_PROXY.
+      proxy: false,
     });
     if (!answer.ok) {
       await answer.body?.cancel();

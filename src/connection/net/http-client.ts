@@ -39,6 +39,8 @@ export async function sendRequest(url: string, request: HttpRequest): Promise<Re
     redirect: "manual",
     decompress: false,
     keepalive: false,
+    // Bun would send even a request for this machine to HTTP_PROXY.
+    proxy: false,
   });
   const isRedirect = response.status >= 300 && response.status < 400;
   if (!isRedirect && (response.headers.get("content-encoding") ?? "identity") === "identity") return response;
