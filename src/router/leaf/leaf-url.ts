@@ -51,11 +51,10 @@ function hostOf(place: string): string | null {
   return url === null ? null : url.hostname.slice(1, -1);
 }
 
-/** Returns the path without trailing slashes and without `/leafnode`, which is appended when dialing. */
+/** Returns the path without doubled or trailing slashes, which a nats-server would answer with a redirect,
+ *  and without `/leafnode`, which is appended when dialing. */
 function webPathOf(path: string): string {
-  let end = path.length;
-  while (path[end - 1] === "/") end--;
-  const stripped = path.slice(0, end);
+  const stripped = path.replace(/\/+/g, "/").replace(/\/$/, "");
   return stripped.endsWith("/leafnode") ? stripped.slice(0, -"/leafnode".length) : stripped;
 }
 

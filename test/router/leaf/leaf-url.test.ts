@@ -50,6 +50,7 @@ describe("a hub URL", () => {
     expect(read("ws://h/leafnode")).toBe("ws h 7422");
     expect(read("wss://h:443/base")).toBe("wss h 443 /base");
     expect(read("wss://h:443/base/leafnode/")).toBe("wss h 443 /base");
+    expect(read("wss://h:443//a//b//leafnode")).toBe("wss h 443 /a/b");
     expect(read("wss://h:443/a%20b/c")).toBe("wss h 443 /a%20b/c");
     expect(read("nats://h:1/base")).toBe("nats h 1");
   });
