@@ -10,8 +10,8 @@ export const Count = {
   Dropped: 4,
   /** The dropped messages whose payload or control line was too large. */
   TooLarge: 5,
-  /** Messages that the peer was not allowed to publish, or whose reply or headers name a subject that the
-   *  peer may not receive. */
+  /** Messages that the peer was not allowed to publish, whose reply or headers name a subject that the peer
+   *  may not receive, or that were withheld from the peer because their caller is ambiguous. */
   Refused: 6,
   /** The refused messages with an invalid subject, reply or queue group. */
   Invalid: 7,

@@ -2,12 +2,11 @@
 // or LF, so we take care that they read a changed block as we do. A peer controls the number of lines, so no
 // function except headerLines() allocates per line.
 
-import { CASE_BIT, CR, LF, SP } from "../lib/ascii.ts";
-import { bytesOf, copyBytes, textOf } from "../lib/bytes.ts";
+import { CASE_BIT, CR, isBlank, LF } from "../lib/ascii.ts";
+import { bytesOf, copyBytes, startsWith, textOf } from "../lib/bytes.ts";
 
 const VERSION_LINE = bytesOf("NATS/1.0\r\n");
-const COLON = 0x3a;
-const NO_BREAK_SPACE = 0xa0;
+const BLOCK_END = "\r\n\r\n";
 const UPPER_A = 0x41;
 const UPPER_Z = 0x5a;
 
@@ -59,8 +58,28 @@ export function beginsWithName(buf: Uint8Array, from: number, to: number, name: 
   return true;
 }
 
-/** Returns the header block buf[from, to) with the header `name` set to `value`. Drops every line in which
- *  some parser could find the same name. Builds a new block when from = to. */
+/** Reports whether the name occurs anywhere in the block, in any case. That includes the version line, other
+ *  names and values, because nats-servers search the whole block, and some stop at the first match. */
+export function mentions(headers: Uint8Array, name: string): boolean {
+  return indexOfName(headers, 0, headers.length, bytesOf(name.toLowerCase())) >= 0;
+}
+
+/** Reports whether the block has one header of this name that all parsers find, read and remove alike. The
+ *  name occurs only once, in its exact case, between a CRLF and a colon. The value is a single line, and the
+ *  block's only blank line is its last. */
+export function hasSoleHeader(headers: Uint8Array, name: string): boolean {
+  const block = Buffer.from(headers.buffer, headers.byteOffset, headers.length);
+  const wanted = bytesOf(name.toLowerCase());
+  const at = indexOfName(block, 0, block.length, wanted);
+  if (at < 2 || !startsWith(block, at - 2, block.length, bytesOf(`\r\n${name}:`))) return false;
+  if (indexOfName(block, at + 1, block.length, wanted) >= 0) return false;
+  if (block.indexOf(BLOCK_END) !== block.length - BLOCK_END.length) return false;
+  const end = block.indexOf(CR, at);
+  return block.indexOf(LF, at) === end + 1 && !isBlank(block[end + 2]);
+}
+
+/** Returns the header block buf[from, to) with the header `name` set to `value`, after removing the name as
+ *  withoutHeader() does. Builds a new block when from = to. */
 export function withHeader(
   buf: Uint8Array,
   from: number,
@@ -68,39 +87,37 @@ export function withHeader(
   name: string,
   value: string,
 ): Uint8Array {
+  return otherLines(buf, from, to, name, bytesOf(`${name}: ${value}\r\n\r\n`));
+}
+
+/** Returns a copy of the block without the lines that mention the name, and without the lines that continue
+ *  them. The copy ends with a blank line, and has no other. */
+export function withoutHeader(headers: Uint8Array, name: string): Uint8Array {
+  return otherLines(headers, 0, headers.length, name, bytesOf("\r\n"));
+}
+
+/** Copies the lines that withoutHeader() keeps, and appends `last`. */
+function otherLines(buf: Uint8Array, from: number, to: number, name: string, last: Uint8Array): Uint8Array {
   const wanted = bytesOf(name.toLowerCase());
-  const last = bytesOf(`${name}: ${value}\r\n\r\n`);
   const block = new Uint8Array(VERSION_LINE.length + to - from + 2 + last.length);
   let at = 0;
-  for (let line = from, end = from; line < to; line = end + 2) {
+  let isDropped = false;
+  for (let line = from, end = from; line < to || at === 0; line = end + 2) {
     end = headerLineEnd(buf, line, to);
-    if (end === line) continue;
-    if (!hasName(buf, line, end, wanted)) {
+    isDropped = end === line || (isDropped && isBlank(buf[line])) || indexOfName(buf, line, end, wanted) >= 0;
+    if (!isDropped) {
       at = copyBytes(buf, line, end, block, at);
       block[at++] = CR;
       block[at++] = LF;
-      // The name can also hide in the version line, after a lone CR or LF. Replace that with a clean one.
+      // A header must not take the place of the version line, where nats-server would not remove it.
     } else if (at === 0) at = copyBytes(VERSION_LINE, 0, VERSION_LINE.length, block, 0);
   }
-  if (at === 0) at = copyBytes(VERSION_LINE, 0, VERSION_LINE.length, block, 0);
   return block.subarray(0, copyBytes(last, 0, last.length, block, at));
 }
 
-/** Reports whether the header name occurs at the start of the line or after a lone CR or LF, ignoring blanks
- *  around it. */
-function hasName(buf: Uint8Array, from: number, to: number, name: Uint8Array): boolean {
-  for (let at = from; at < to; at++) {
-    while (at < to && isBlank(buf[at]!)) at++;
-    if (beginsWithName(buf, at, to, name)) {
-      at += name.length;
-      while (at < to && isBlank(buf[at]!)) at++;
-      if (at === to || buf[at] === COLON || buf[at] === CR || buf[at] === LF) return true;
-    }
-    while (at < to && buf[at] !== CR && buf[at] !== LF) at++;
-  }
-  return false;
-}
-
-function isBlank(byte: number): boolean {
-  return byte <= SP ? byte !== CR && byte !== LF : byte === NO_BREAK_SPACE;
+/** Returns where `name` first occurs in buf[from, to) in any case, or -1. `name` must be in lower case. */
+function indexOfName(buf: Uint8Array, from: number, to: number, name: Uint8Array): number {
+  for (let at = from; at + name.length <= to; at++)
+    if ((buf[at]! | CASE_BIT) === name[0] && beginsWithName(buf, at, to, name)) return at;
+  return -1;
 }

@@ -58,9 +58,14 @@ export const SUBJECT_HEADERS: readonly (readonly [name: string, use: HeaderUse])
 ];
 const NAMES = SUBJECT_HEADERS.map(([name]) => bytesOf(`${name.toLowerCase()}:`));
 const USES = SUBJECT_HEADERS.map(([, use]) => use);
+/** The headers that tell a nats-server on whose behalf to act, or where to publish a trace. They are checked
+ *  by src/router/routing/delivery/trusted-headers.ts. */
+export const TRUSTED_HEADERS = ["Nats-Request-Info", "Nats-Trace-Dest", "Nats-Trace-Origin-Account"];
+const TRUSTED_NAMES = TRUSTED_HEADERS.map((name) => bytesOf(name.toLowerCase()));
 const OWN_SUBJECT = bytesOf("sub");
 const DISABLED = bytesOf(TRACE_DISABLED);
 const LOWER_N = 0x6e;
+const HYPHEN = 0x2d;
 
 /** The values of the SUBJECT_HEADERS in one message. nats-server reads only the first header of each name, in
  *  exact case and after a CRLF. But its several header parsers disagree on which occurrence is the first, so
@@ -68,6 +73,10 @@ const LOWER_N = 0x6e;
 export class SubjectHeaders {
   /** True if the fields below are up to date for the frame's current message. */
   isRead = false;
+  /** The number of messages read so far, which tells the frame's current message from earlier ones. */
+  readCount = 0;
+  /** True if the name of one of the TRUSTED_HEADERS occurs anywhere in the block, in any case. */
+  mentionsTrusted = false;
   count = 0;
   /** True if the message has more than COUNT_MAX such headers, or a value that is too long. */
   isOverLimit = false;
@@ -85,10 +94,15 @@ export class SubjectHeaders {
   read(buf: Uint8Array, from: number, to: number): this {
     if (this.isRead) return this;
     this.isRead = true;
-    this.isOverLimit = this.isTraced = this.isCopy = false;
+    this.readCount++;
+    this.isOverLimit = this.isTraced = this.isCopy = this.mentionsTrusted = false;
     this.count = this.traceBits = 0;
-    for (let at = from + 1; at < to; at++) {
-      if (buf[at - 1] !== LF || (buf[at]! | CASE_BIT) !== LOWER_N) continue;
+    for (let at = from; at + 4 < to; at++) {
+      // All names begin with `Nats-`.
+      if (buf[at + 4] !== HYPHEN || (buf[at]! | CASE_BIT) !== LOWER_N) continue;
+      for (let i = 0; i < TRUSTED_NAMES.length; i++)
+        this.mentionsTrusted ||= beginsWithName(buf, at, to, TRUSTED_NAMES[i]!);
+      if (at === from || buf[at - 1] !== LF) continue;
       for (let i = 0; i < NAMES.length; i++)
         if (beginsWithName(buf, at, to, NAMES[i]!)) this.#add(buf, at + NAMES[i]!.length, to, USES[i]!);
     }

@@ -13,8 +13,8 @@ test("a header is added to existing ones or to an empty block", () => {
   const own = `${NAME}: {"acc":"Ä"}\r\n\r\n`;
   expect(written("")).toBe(`NATS/1.0\r\n${own}`);
   expect(written("NATS/1.0\r\n\r\n")).toBe(`NATS/1.0\r\n${own}`);
-  expect(written("NATS/1.0 503\r\nA: 1\r\nA: 2\r\nNats-Request-Info-More: x\r\n\r\n")).toBe(
-    `NATS/1.0 503\r\nA: 1\r\nA: 2\r\nNats-Request-Info-More: x\r\n${own}`,
+  expect(written("NATS/1.0 503\r\nA: 1\r\nA: 2\r\nNats-Request-More: x\r\n\r\n")).toBe(
+    `NATS/1.0 503\r\nA: 1\r\nA: 2\r\nNats-Request-More: x\r\n${own}`,
   );
 });
 

@@ -325,7 +325,10 @@ const LEAFS = {
     `${LEAF} traffic_class cause`,
     "Messages dropped while queued for a slow link.",
   ),
-  isthmus_leaf_refused_messages_total: counter(LEAF, "Received messages that permissions denied."),
+  isthmus_leaf_refused_messages_total: counter(
+    LEAF,
+    "Messages that permissions denied, and requests that were dropped for their headers.",
+  ),
   isthmus_leaf_closed_total: counter(`${LEAF} reason`, "Links closed after their handshake, by reason."),
   isthmus_leaf_remote_up: gauge(
     LEAF_REMOTE,

@@ -43,12 +43,14 @@ describeWith("a region that may exchange only public.>", ["isthmus", "2.15"], ()
     const denying = withGateways((entries) => [...entries.slice(0, -1), { name: "*", deny: ["secret.>"] }]);
     await inTurn(pair(), (server) => server.reload(denying));
     await allReach(east, west);
-    for (const second of ["secret.trace", "public.trace"]) {
+    for (const destinations of ["secret.trace public.trace", "public.trace secret.trace"]) {
       const both = headers();
-      for (const destination of ["public.first", second]) both.append("Nats-Trace-Dest", destination);
-      west.publish("public.traced", second, { headers: both });
+      for (const destination of destinations.split(" ")) both.append("Nats-Trace-Dest", destination);
+      west.publish("public.traced", "", { headers: both });
     }
     await reaches(west, east);
-    expect(traced.messages.map((message) => message.string())).toEqual(["public.trace"]);
+    // West's sidecar removes the second destination, and east's rules check the one that remains.
+    const arrived = traced.messages.map((message) => message.headers!.values("Nats-Trace-Dest"));
+    expect(arrived).toEqual([["public.trace"]]);
   });
 });

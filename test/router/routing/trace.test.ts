@@ -397,10 +397,12 @@ test.each(["NATS/1.0\n", "NATS/1.0\r\nNats-Trace-Hop: 1\n"])(
     const remote = isthmus.outbound("B", { proto: 3 });
     remote.send(start("B", "ACC"), "RS+ ACC foo", complete("B", "ACC"));
     const block = `${lead}Nats-Request-Info: {"acc":"ACC2"}\r\nNats-Trace-Dest: told\r\n\r\n`;
-    isthmus.spoke("one", A).send(`HMSG foo reply ${block.length} ${block.length}\r\n${block}`);
+    const spoke = isthmus.spoke("one", A);
+    for (const line of ["foo reply", "foo"])
+      spoke.send(`HMSG ${line} ${block.length} ${block.length}\r\n${block}`);
     const crossed = remote.receivedRaw();
     expect(crossed).toContain("Nats-Trace-Dest: told");
-    expect(crossed).not.toContain('\r\nNats-Request-Info: {"acc":"ACC2"}');
+    expect(crossed).not.toContain("Nats-Request-Info");
   },
 );
 

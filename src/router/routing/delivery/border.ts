@@ -13,7 +13,9 @@ import {
   afterPrefixes,
   hasFurtherAt,
   isJetStreamAck,
+  isServiceReply,
   readsLastAt,
+  serverReplyAt,
 } from "../../../protocol/subject/reserved.ts";
 import type { GatewayInbound } from "../../gateway/inbound.ts";
 import type { RoutingCore } from "../receivers/core.ts";
@@ -42,6 +44,10 @@ export class Border {
       return null;
     }
     const own = afterPrefixes(buf, replyFrom, replyTo);
+    if (own > replyFrom && posesAsImported(frame, own)) {
+      from.dropInvalid(true);
+      return null;
+    }
     // If the reply loses its routing prefix here, the response is routed by interest instead.
     const keepsPrefix =
       this.router.isWayBack(frame, from) && from.memory.budget.takeReply(buf, own, replyTo, now);
@@ -87,6 +93,17 @@ export class Border {
     };
     return rewrite(this.#frame, frame, changed, this.core.seed);
   }
+}
+
+/** @hot Reports whether a client has hidden an import's reply behind the old routing prefix, which
+ *  nats-server accepts from clients. Without that prefix, the client's own caller header would pass for an
+ *  import's. `own` is where the reply begins after all prefixes. */
+function posesAsImported(frame: Frame, own: number): boolean {
+  const { buf, replyFrom, replyTo, headerBytes } = frame;
+  if (headerBytes <= 0 || !isServiceReply(buf, own, replyTo)) return false;
+  let at = replyFrom;
+  while (serverReplyAt(buf, at, replyTo) > at) at = serverReplyAt(buf, at, replyTo);
+  return at < own && frame.subjectHeaders().mentionsTrusted;
 }
 
 /** Reports whether an untagged reply may enter unchanged. A responder in our cluster will publish to the

@@ -42,9 +42,11 @@ import {
   replyPathForImportingLeaf,
   viewAs,
   viewForImporter,
+  viewIn,
   viewOf,
 } from "./message-view.ts";
 import type { MessageWriter } from "./message-writer.ts";
+import { TrustedHeaders } from "./trusted-headers.ts";
 
 /** A sender that is not a gateway. */
 export type LocalSender = ClientSession | LeafSession | RouteSession;
@@ -54,6 +56,8 @@ const NAMES_BYTES = 128;
 const NOTHING = new Uint8Array(0);
 
 export class Deliverer {
+  readonly #headersForLeafs = new TrustedHeaders({ bindsCaller: true });
+  readonly #headersForOthers = new TrustedHeaders({ bindsCaller: false });
   readonly #requestInfo = new LeafRequestInfo();
   readonly #regionRequestInfo = new RegionRequestInfo();
   #listed = new Uint8Array(NAMES_BYTES);
@@ -208,14 +212,17 @@ export class Deliverer {
     for (let i = 0; i < routes.length; i++) {
       const target = routes[i]!;
       const isChosen = target.chosenBytes > 0 || isWanted(target, origin);
-      if (isChosen && target.session !== from && !isRefused(target.session, frame)) {
+      const isSent = isChosen && target.session !== from && !isRefused(target.session, frame);
+      const checked = isSent ? this.#headersForOthers.sent(frame, target.session) : null;
+      if (checked !== null) {
         // The other server cannot use a routing prefix to reach one of our leaf nodes. So if the request came
         // from a leaf node, the route gets the reply without the prefix. Nor does a nats-server get a guarded
         // prefix, whereas an Isthmus server guards it again.
         const isUnprefixed =
           replyPath !== null &&
           (replyPath.leaf !== 0 || (replyPath.isGuarded === true && !target.session.peer.isIsthmus));
-        this.writer.toRoute(frame, isUnprefixed ? unprefixed(view, target, replyPath) : view, target, origin);
+        const seen = isUnprefixed ? unprefixed(view, target, replyPath) : view;
+        this.writer.toRoute(checked, viewIn(checked, frame, seen), target, origin);
         count++;
       }
       target.chosenBytes = 0;
@@ -241,14 +248,16 @@ export class Deliverer {
       const target = leafs[i]!;
       if (!target.plain && target.chosenBytes === 0) continue;
       const isOmitted = isSkipped(target, from) || (mayBeEcho && isEcho(frame, view, target.session, now));
-      if (!isOmitted && !isRefused(target.session, frame)) {
+      const isSent = !isOmitted && !isRefused(target.session, frame);
+      const checked = isSent ? this.#headersForLeafs.sent(frame, target.session) : null;
+      if (checked !== null) {
         // A hub gets the reply without its routing prefix, because servers without gateways would drop the
         // prefix.
         const isUnprefixed =
           replyPath !== null && (!target.session.peer.isSpoke || replyPath.isGuarded === true);
-        const seen = isUnprefixed ? unprefixed(view, target, replyPath) : view;
-        const sent = this.#requestInfo.sent(frame, seen, target.session);
-        this.writer.toLeaf(sent, sent === frame ? seen : viewOf(newView(), sent, sent.subjectFrom), target);
+        const seen = viewIn(checked, frame, isUnprefixed ? unprefixed(view, target, replyPath) : view);
+        const sent = this.#requestInfo.sent(checked, seen, target.session);
+        this.writer.toLeaf(sent, sent === checked ? seen : viewOf(newView(), sent, sent.subjectFrom), target);
         count++;
       }
       target.chosenBytes = 0;
@@ -272,12 +281,15 @@ export class Deliverer {
       const target = gateways[i]!;
       if (isDenied(target, frame, this.writer.core.meter)) continue;
       if (this.clashes.dropsDelivery(frame, target.session)) continue;
+      const checked = this.#headersForOthers.sent(frame, target.session);
+      if (checked === null) continue;
       count++;
       const prefix =
         prefixes === null ? NOTHING : target.session.peer.newReplyPrefix ? prefixes.current : prefixes.old;
       const queues = target.queues ?? NOTHING;
-      const sent = this.#regionRequestInfo.sent(frame, forServers, target);
-      const view = sent === frame ? forServers : viewOf(newView(), sent, sent.subjectFrom);
+      const seen = viewIn(checked, frame, forServers);
+      const sent = this.#regionRequestInfo.sent(checked, seen, target);
+      const view = sent === checked ? seen : viewOf(newView(), sent, sent.subjectFrom);
       if (!listed || rangeEquals(frame.buf, frame.queuesFrom, frame.queuesTo, queues)) {
         this.writer.toGateway(sent, view, target, prefix, queues, queues.length);
         continue;

@@ -137,6 +137,21 @@ export function viewAs(view: MessageView, subject: Uint8Array): MessageView {
   return { ...view, subjectBuf: subject, subjectFrom: 0, subjectTo: subject.length };
 }
 
+/** @hot Converts a view of `frame` to a view of `copy`, which rewrite() has given the same subject and reply.
+ *  It allocates only if they are different frames. */
+export function viewIn(copy: Frame, frame: Frame, view: MessageView): MessageView {
+  return copy === frame ? view : shifted(copy, frame, view);
+}
+
+function shifted(copy: Frame, frame: Frame, view: MessageView): MessageView {
+  const replyBy = copy.replyFrom - frame.replyFrom;
+  return {
+    ...viewAs(view, view.subjectBuf.subarray(view.subjectFrom, view.subjectTo)),
+    replyFrom: view.replyFrom + replyBy,
+    replyTo: view.replyTo + replyBy,
+  };
+}
+
 /** Returns the view for a client that gets the message through a stream import, which names it `subject`. A
  *  consumer's message keeps its stored subject instead. Source: rewrites.md §5. */
 export function viewForImporter(views: MessageViews, subject: Uint8Array): MessageView {

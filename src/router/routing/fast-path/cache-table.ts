@@ -44,8 +44,6 @@ const CLEAR_MILLIS = 60_000;
 const NAMED_PLAN_BYTES = 1024;
 
 export class CacheTable {
-  /** The accounts for which a plan has ever included a region under an allow list. */
-  readonly underAllowList = new Set<number>();
   readonly #layout: Layout;
   readonly #plans = new Map<number, AccountPlans>();
   /** The addresses of the plans of each target set that several subjects share. The inner key is the sender's
@@ -147,7 +145,6 @@ export class CacheTable {
     const known = ofSet?.get(key);
     if (known !== undefined) return known;
     const plan = fastPathPlan(set, use);
-    if (set.gateways.some(({ state }) => state.out.tag !== null)) this.underAllowList.add(use.account);
     const moreBytes = isShared && isNamed ? NAMED_PLAN_BYTES : 0;
     const address = plan === null ? 0 : this.#store(plan, use.account, isNamed, moreBytes);
     if (address !== 0 && isShared) this.#shared.set(set, (ofSet ?? new Map()).set(key, address));

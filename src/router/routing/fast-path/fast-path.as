@@ -59,7 +59,6 @@ declare function keepsReply(from: u32, to: u32): u32;
 declare function metered(plan: u32, line: u32, reply: u32, replyBytes: u32, weight: f64): void;
 
 const REFUSALS = REFUSES_REPLY | REFUSES_SERVER_REPLY | REFUSES_HEADERS;
-const LF: u32 = 0x0a;
 /** The CR LF CR LF that ends a header block. */
 const BLOCK_END: u32 = 0x0a0d0a0d;
 /** `nats-tra`, `nats-sch`, `nats-con`, `nats-rol`, `nats-exp` and `nats-req` (the first eight bytes of header names) as
@@ -80,9 +79,6 @@ const GROWTH: u32 = 4;
 const FLUSH_BYTES: u32 = 1 << 20;
 const SEND_BYTES: u32 = 1 << 14;
 
-/** NATS_REQ if messages with `Nats-Request-Info` need the slow path in the current run. Otherwise it is 0,
- *  which equals no header name. */
-let requestInfoWord: u64 = 0;
 /** Totals of the current run: bytes copied for messages with several receivers, and payload bytes. */
 let copied: u32 = 0;
 let payloadBytes: u32 = 0;
@@ -98,10 +94,12 @@ let untilSample: f64 = 1;
 const LAST_ID_AT: u32 = 19;
 const QUERY_AT: u32 = 35;
 const LOWER_M: u32 = 0x6d;
+const LOWER_N: u32 = 0x6e;
 const HYPHEN: u32 = 0x2d;
 
-/** Reports whether a header may act on other subjects. Such messages take the slow path. It must return true
- *  for every header that src/protocol/subject-headers.ts counts, and for every unterminated header block. */
+/** Reports whether a header may act on other subjects, or for another account. Such messages take the slow
+ *  path. It must return true for every header that src/protocol/subject-headers.ts counts, for the name of a
+ *  trusted header anywhere in the block, and for every unterminated header block. */
 // @ts-ignore: decorator
 @inline
 function mayNameSubject(line: u32): bool {
@@ -109,13 +107,15 @@ function mayNameSubject(line: u32): bool {
   const end = from + load<u32>(line, LINE_HEADER_BYTES);
   if (end - from < 4 || load<u32>(end - 4) != BLOCK_END) return true;
   for (let at = from; at + 8 < end; at += 16) {
-    let ends = <u32>i8x16.bitmask(i8x16.eq(v128.load(at), i8x16.splat(<i8>LF)));
-    for (; ends != 0; ends &= ends - 1) {
-      const name = at + ctz(ends) + 1;
+    // Finds each `n` with a hyphen four bytes later, as in `Nats-`.
+    const letters = i8x16.eq(v128.or(v128.load(at), i8x16.splat(0x20)), i8x16.splat(<i8>LOWER_N));
+    const hyphens = i8x16.eq(v128.load(at, 4), i8x16.splat(<i8>HYPHEN));
+    for (let starts = <u32>i8x16.bitmask(v128.and(letters, hyphens)); starts != 0; starts &= starts - 1) {
+      const name = at + ctz(starts);
       if (name + 8 > end) return false;
       const word = load<u64>(name) | CASE_BITS;
       if (word == NATS_TRA || word == NATS_SCH || word == NATS_CON || word == NATS_ROL) return true;
-      if (word == requestInfoWord) return true;
+      if (word == NATS_REQ) return true;
       if (word != NATS_EXP) continue;
       if (name + LAST_ID_AT < end && (<u32>load<u8>(name + LAST_ID_AT) | 0x20) == LOWER_M) return true;
       if (name + QUERY_AT < end && <u32>load<u8>(name + QUERY_AT) == HYPHEN) return true;
@@ -132,8 +132,7 @@ function mayNameSubject(line: u32): bool {
  *    - `except` is the output buffer of a session that must not receive its own messages, or 0.
  *    - `headers` is 0 if the sender's messages have no headers, and 1 if they may, in which case the line
  *      begins with H. It is ALL_SIZES if every line includes a header size, which may be 0.
- *    - `sizeMax` and `lineMax` limit the size of a message and of its protocol line, in bytes.
- *    - `bindsRequestInfo` is true if the slow path may have to change the sender's `Nats-Request-Info`. */
+ *    - `sizeMax` and `lineMax` limit the size of a message and of its protocol line, in bytes. */
 export function run(
   at: u32,
   end: u32,
@@ -143,9 +142,7 @@ export function run(
   headers: u32,
   sizeMax: u32,
   lineMax: u32,
-  bindsRequestInfo: bool,
 ): u32 {
-  requestInfoWord = bindsRequestInfo ? NATS_REQ : 0;
   const seed = seedOf(scope);
   const flushFrom = at + SEND_BYTES;
   let messages: u32 = 0;

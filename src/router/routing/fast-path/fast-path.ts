@@ -81,8 +81,6 @@ export class FastPath {
   #account = 0;
   #scope = 0;
   #now: Millis = 0;
-  /** Whether the current run leaves messages with `Nats-Request-Info` to the slow path for an allow list. */
-  #hidesRegions = false;
   /** The estimated matching work since the last time check. At UNTIMED_COST_MAX we check again. */
   #untimedCost = 0;
   /** The number of messages that the fast path has forwarded. */
@@ -234,10 +232,7 @@ export class FastPath {
     this.#scope = this.#scopeFor(from, account);
     this.#now = now;
     this.#metering.begin(this.core.meter, from, account);
-    const renamesAccounts = (this.core.leafs?.hubAccounts.size ?? 0) > 0;
-    this.#hidesRegions = this.#table.underAllowList.has(account);
-    const binds = renamesAccounts || this.#hidesRegions || (from.kind === Kind.Leaf && !from.isSidecarLink);
-    const to = code.run(at, end, prefix, this.#scope, self, headers, payloadMax, lineMax, binds);
+    const to = code.run(at, end, prefix, this.#scope, self, headers, payloadMax, lineMax);
     this.#metering.end();
     this.#outputs.release(from.source, now);
     const messages = this.#table.runMessages;
@@ -276,9 +271,6 @@ export class FastPath {
     // Allocates only for a subject without an entry.
     const use = { from, account, list: { buf: this.memory.bytes, queuesFrom, queuesTo }, mapped: null };
     const plan = table.planFor(this.#scope, set, use);
-    // The account's first plan for a region under an allow list ends the run, which would not stop at the
-    // header that must be changed.
-    if (!this.#hidesRegions && table.underAllowList.has(account)) return 0;
     if (plan !== 0 && slot !== 0 && table.admits(slot)) {
       const counter = this.generations.counterOf(account, hash, buf, start, end);
       table.insert(slot, this.#scope, account, counter, key, keyBytes, plan);

@@ -87,7 +87,6 @@ interface Code {
     headers: number,
     sizeMax: number,
     lineMax: number,
-    bindsRequestInfo: boolean,
   ): number;
   /** See cache-table.as. */
   sight(scope: number, from: number, length: number): number;

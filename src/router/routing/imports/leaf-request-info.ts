@@ -49,19 +49,31 @@ export class LeafRequestInfo {
   ): Frame {
     const fields = fieldsOf(frame);
     if (fields === null) return frame;
-    // Go ignores the case of a field's name, so the account could hide in a second field such as `ACC`.
-    const accounts = fields.filter(([name]) => name === "acc").map(([, value]) => value);
-    const acc = rename(session, typeof accounts[0] === "string" ? accounts[0] : "");
-    if (accounts.length === 1 && accounts[0] === acc) return frame;
-    const kept = Object.fromEntries(fields.filter(([name, value]) => FIELDS.has(name) && isFlat(value)));
+    const header = withAccount(headerBlockOf(frame), fields, (account) => rename(session, account));
+    if (header === null) return frame;
     const changed = {
       account: frame.account,
       subject: view.subjectBuf.subarray(view.subjectFrom, view.subjectTo),
       reply: frame.buf.subarray(view.replyFrom, view.replyTo),
-      header: withRequestInfo(headerBlockOf(frame), { ...kept, acc }),
+      header,
     };
     return rewrite(this.#copy, frame, changed, session.core.seed);
   }
+}
+
+/** Returns a copy of the block in which the caller's account is renamed, or null if that changes nothing.
+ *  `fields` are those of the block's header. */
+export function withAccount(
+  headers: Uint8Array,
+  fields: Fields,
+  rename: (account: string) => string,
+): Uint8Array | null {
+  // Go ignores the case of a field's name, so the account could hide in a second field such as `ACC`.
+  const accounts = fields.filter(([name]) => name === "acc").map(([, value]) => value);
+  const acc = rename(typeof accounts[0] === "string" ? accounts[0] : "");
+  if (accounts.length === 1 && accounts[0] === acc) return null;
+  const kept = Object.fromEntries(fields.filter(([name, value]) => FIELDS.has(name) && isFlat(value)));
+  return withRequestInfo(headers, { ...kept, acc });
 }
 
 function ownAccount({ core, account }: LeafSession): string {

@@ -10,12 +10,14 @@ import { jsonOf } from "../../../lib/json.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import { headerBlockOf, headerValue, withHeader } from "../../../protocol/headers.ts";
 import { isJetStreamAck } from "../../../protocol/subject/reserved.ts";
+import { TRUSTED_HEADERS } from "../../../protocol/subject-headers.ts";
 import type { ClientSession } from "../../client/session.ts";
 import type { LeafSession } from "../../leaf/session.ts";
 import type { RoutingCore } from "../receivers/core.ts";
 import type { ServiceImport } from "./imports.ts";
 
-const REQUEST_INFO = "Nats-Request-Info";
+export const REQUEST_INFO = "Nats-Request-Info";
+const TRUSTED_NAME = new RegExp(TRUSTED_HEADERS.join("|"), "gi");
 const PULL_REQUEST = bytesOf("$JS.API.CONSUMER.MSG.NEXT.");
 /** The body of an acknowledgement that also requests the next message. */
 const ACK_NEXT = bytesOf("+NXT");
@@ -80,7 +82,9 @@ export function requestInfoFor(step: ImportStep, core: RequestInfoCore): Request
 
 /** Returns a copy of the header block with `info` in place of any earlier `Nats-Request-Info`. */
 export function withRequestInfo(headers: Uint8Array, info: object): Uint8Array {
-  return withHeader(headers, 0, headers.length, REQUEST_INFO, jsonOf(info));
+  // A client chooses some of the fields, such as its name, and must not use them to repeat a header's name.
+  const json = jsonOf(info).replace(TRUSTED_NAME, (name) => name.replace("-", "\\u002d"));
+  return withHeader(headers, 0, headers.length, REQUEST_INFO, json);
 }
 
 /** Returns the header's value, or undefined if it is absent. */

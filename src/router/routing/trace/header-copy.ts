@@ -1,6 +1,7 @@
 // Copies a message with one header line replaced, for many receivers that each need a different value. The
 // message is copied and its header is parsed only once, and just that line is written for each receiver.
 
+import { isBlank } from "../../../lib/ascii.ts";
 import { bytesOf, copyBytes } from "../../../lib/bytes.ts";
 import { Frame } from "../../../protocol/frame.ts";
 import { headerLineEnd } from "../../../protocol/headers.ts";
@@ -67,13 +68,14 @@ export class HeaderCopy {
     copy.end = copyBytes(buf, headerTo, end, copy.buf, this.#bodyFrom);
   }
 
-  /** Copies all header lines except those with the replaced name. Returns their end in `target`. */
+  /** Copies all header lines except those with the replaced name, and the lines that continue them. Returns
+   *  their end in `target`. */
   #copyOthers(buf: Uint8Array, from: number, to: number, target: Uint8Array, start: number): number {
     let at = start;
     let kept = from;
     for (let line = from; line < to; ) {
       const next = lineEnd(buf, line, to);
-      if (this.#hasName(buf, line)) {
+      if (this.#hasName(buf, line) || (line === kept && line > from && isBlank(buf[line]))) {
         at = copyBytes(buf, kept, line, target, at);
         kept = next;
       }

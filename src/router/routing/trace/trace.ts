@@ -8,17 +8,27 @@ import { textOf } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import { TRACED_RECEIVERS_BYTES_MAX } from "../../../lib/limits.ts";
 import type { Frame } from "../../../protocol/frame.ts";
-import { headerBlockOf, headerLineEnd, headerLines, headerValue } from "../../../protocol/headers.ts";
+import {
+  headerBlockOf,
+  headerLineEnd,
+  headerLines,
+  headerValue,
+  mentions,
+} from "../../../protocol/headers.ts";
 import { hasRoutingPrefix, isRaftSubject } from "../../../protocol/subject/reserved.ts";
 import { isLiteral, isValidSubject } from "../../../protocol/subject/subject.ts";
-import { HEADER_SUBJECT_BYTES_MAX, TRACE_DISABLED } from "../../../protocol/subject-headers.ts";
+import {
+  HEADER_SUBJECT_BYTES_MAX,
+  TRACE_DISABLED,
+  TRUSTED_HEADERS,
+} from "../../../protocol/subject-headers.ts";
 import type { GatewayOutbound } from "../../gateway/outbound.ts";
 import type { Sender } from "../receivers/sender.ts";
 
 export const DESTINATION = "Nats-Trace-Dest";
 const ONLY = "Nats-Trace-Only";
 /** Older nats-servers added this header. Current ones do not trace a message that has it. */
-const ORIGIN_ACCOUNT = "Nats-Trace-Origin-Account";
+export const ORIGIN_ACCOUNT = "Nats-Trace-Origin-Account";
 /** The header with the hop number under which the next server reports its part of a trace. */
 export const HOP = "Nats-Trace-Hop";
 /** A trace reports only the header lines within this many bytes, because parsing headers costs far more than
@@ -95,10 +105,10 @@ export class Trace {
     this.destination = destinationIn(headerBlockOf(frame));
     this.only =
       this.destination.length > 0 && ["1", "true", "on"].includes(this.#first(frame, ONLY).toLowerCase());
-    this.isObsolete = this.#first(frame, ORIGIN_ACCOUNT) !== "";
+    this.isObsolete = mentions(headerBlockOf(frame), ORIGIN_ACCOUNT);
     const hop = from.kind === Kind.Client ? "" : this.#first(frame, HOP).slice(0, HOP_LENGTH_MAX);
-    // The hop number is written into a header again, where clients would take a lone CR or LF as a line end.
-    this.#hop = hop.split(/[\r\n]/, 1)[0]!;
+    // The hop number is written into a header again, after the block was checked for other headers' names.
+    this.#hop = hop.split(/[^\d.]/, 1)[0]!;
     const name = nameOf(from);
     this.#events.push({
       type: "in",
@@ -117,7 +127,8 @@ export class Trace {
 
   /** Reports whether the trace can be published to its destination. */
   get isValid(): boolean {
-    return this.#isLiteral() && !hasRoutingPrefix(this.destination, 0, this.destination.length);
+    const bytes = this.destination;
+    return this.#isLiteral() && !hasRoutingPrefix(bytes, 0, bytes.length) && !mentionsTrusted(bytes);
   }
 
   /** Reports whether only servers may publish to the destination. nats-server then drops the message. */
@@ -187,7 +198,7 @@ export class Trace {
 /** Returns a copy of the first trace destination that is not empty. Like nats-server, it trims only spaces
  *  and tabs, and never decodes the value. The result must be the very bytes for which permissions and rules
  *  have been checked; see SubjectHeaders. */
-function destinationIn(headers: Uint8Array): Uint8Array {
+export function destinationIn(headers: Uint8Array): Uint8Array {
   const block = Buffer.from(headers.buffer, headers.byteOffset, headers.length);
   const lead = `\r\n${DESTINATION}:`;
   for (let at = block.indexOf(lead); at >= 0; at = block.indexOf(lead, at + lead.length)) {
@@ -198,6 +209,12 @@ function destinationIn(headers: Uint8Array): Uint8Array {
     if (from < to) return new Uint8Array(block.subarray(from, to));
   }
   return new Uint8Array(0);
+}
+
+/** Reports whether a destination contains the name of a trusted header, and so must not be written into a
+ *  header block again. */
+export function mentionsTrusted(destination: Uint8Array): boolean {
+  return TRUSTED_HEADERS.some((name) => mentions(destination, name));
 }
 
 function headersOf({ buf, payloadFrom, headerBytes }: Frame): Record<string, string[]> {
