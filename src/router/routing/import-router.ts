@@ -5,6 +5,7 @@
 import { Kind, Source } from "../../connection/session/kind.ts";
 import { textOf } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
+import { Count } from "../../lib/counters.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import { CHAINED_IMPORTS_MAX, IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
 import { Frame } from "../../protocol/frame.ts";
@@ -16,6 +17,7 @@ import { newViews, viewsOf } from "./delivery/message-view.ts";
 import { type Rewritten, rewrite } from "./delivery/rewrite.ts";
 import type { Forwarder } from "./forward.ts";
 import type { ServiceImport } from "./imports/imports.ts";
+import { namesOnlyImported } from "./imports/named-subjects.ts";
 import { isJetStreamCallOnBehalf } from "./imports/on-behalf.ts";
 import {
   type ImportedRequest,
@@ -142,6 +144,10 @@ export class ImportRouter {
     }
     const first = previous?.first ?? frame;
     if (subject === null || isJetStreamCallOnBehalf(subject, this.core.frame, first, from)) return 0;
+    if (!namesOnlyImported(frame, service)) {
+      from.counters[Count.Refused]!++;
+      return 0;
+    }
     const info = requestInfoFor({ frame, from, service, subject, previous }, this.core);
     return this.#cross(frame, service, subject, { service, info, first }, from, now);
   }

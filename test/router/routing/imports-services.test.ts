@@ -3,6 +3,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { bytesOf } from "../../../src/lib/bytes.ts";
+import { Count } from "../../../src/lib/counters.ts";
 import { hash6 } from "../../../src/lib/digest.ts";
 import { SeededRandom } from "../../../src/lib/random.ts";
 import { ServiceImport } from "../../../src/router/routing/imports/imports.ts";
@@ -66,6 +67,34 @@ describe("a request", () => {
     const heard = responder.receivedRaw();
     expect(heard).toContain('Nats-Request-Info: {"acc":"ACC2"');
     expect(heard).not.toMatch(/\$SYS|admin/);
+  });
+
+  test("is dropped and counted if it names a subject outside the import", () => {
+    const server = world();
+    const responder = server.client(A);
+    responder.send("SUB svc.x 1");
+    const edge = server.spoke("edge", B);
+    const ack = "$JS.ACK.s.c.1.1.1.1.0";
+    const withHeader = (line: string): string => {
+      const block = `NATS/1.0\r\n${line}\r\n\r\n`;
+      return `HMSG my.x ${block.length} ${block.length}\r\n${block}`;
+    };
+    const naming = (subject: string): string[] => [
+      ...[`${ack}@`, `${MAPPED}aaaaaa.${ack}@`, `${ack}@svc.y@`, "$JS.ACK.s@"].map(
+        (reply) => `LMSG my.x ${reply}${subject} 0\r\n`,
+      ),
+      ...["Schedule-Target", "Schedule-Source", "Scheduler", "Expected-Last-Subject-Sequence-Subject"].map(
+        (name) => withHeader(`Nats-${name}: ${subject}`),
+      ),
+    ];
+    const outside = ["secret.delete", "my.y", "*.y"].flatMap(naming);
+    edge.send(...outside);
+    expect(responder.received()).toEqual([]);
+    expect([edge.session.counters[Count.Refused], edge.ended]).toEqual([outside.length, null]);
+    edge.send(...naming("svc.y"));
+    const lines = responder.received().filter((line) => line.startsWith("HMSG"));
+    expect(lines).toHaveLength(naming("svc.y").length);
+    expect(lines[0]).toStartWith(`HMSG svc.y 1 ${ack} `);
   });
 
   test("keeps its headers, except a Nats-Request-Info of its own", () => {

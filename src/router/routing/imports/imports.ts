@@ -5,7 +5,7 @@ import type { Millis } from "../../../lib/clock.ts";
 import { below, type Random } from "../../../lib/random.ts";
 import { SubjectTransform, withPlaceholders, withWildcards } from "../../../protocol/subject/mapping.ts";
 import { collides, covers, intersection, matches } from "../../../protocol/subject/match.ts";
-import { hasWildcard } from "../../../protocol/subject/subject.ts";
+import { hasWildcard, isValidSubject } from "../../../protocol/subject/subject.ts";
 import type {
   DestinationOptions,
   MappingOptions,
@@ -106,6 +106,12 @@ export class ServiceImport {
     if (!hasWildcard(this.#subject, 0, this.#subject.length)) return this.#subject;
     // The importer chooses its local subject freely, so that subject must never reach the exporter.
     return this.#isRenamed ? null : buf.slice(from, to);
+  }
+
+  /** Reports whether the import covers buf[from, to), which is a subject or pattern of the exporting
+   *  account. */
+  covers(buf: Uint8Array, from: number, to: number): boolean {
+    return isValidSubject(buf, from, to) && covers(this.#subject, 0, this.#subject.length, buf, from, to);
   }
 }
 
