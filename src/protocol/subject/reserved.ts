@@ -92,6 +92,12 @@ export function isServiceReply(buf: Uint8Array, from: number, to: number): boole
   return startsWith(buf, from, to, SERVICE_REPLY);
 }
 
+/** @hot Reports whether a request can have this reply after a service import, which keeps an acknowledgement
+ *  and replaces any other reply. Clients can use neither kind. */
+export function mayBeImportedReply(buf: Uint8Array, from: number, to: number): boolean {
+  return isServiceReply(buf, from, to) || isJetStreamAck(buf, from, to);
+}
+
 /** Prefixes of the reply subjects that client libraries and service imports generate for requests. */
 export const INBOX_PREFIXES = ["_INBOX.", "_R_."];
 const INBOX = bytesOf("_INBOX.");

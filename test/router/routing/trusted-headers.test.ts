@@ -156,7 +156,8 @@ describe.each(LEAFS)("a well-formed caller that leaves for %s", (to) => {
   });
 
   test("is unchanged if another server's import has written it", () => {
-    expect(pathOf("a route", to).leaving("_R_.a.b", block(FORGED))).toBe(block(FORGED));
+    for (const reply of ["_R_.a.b", DELIVERY])
+      expect(pathOf("a route", to).leaving(reply, block(FORGED))).toBe(block(FORGED));
   });
 });
 
@@ -165,7 +166,17 @@ test("a client of another region cannot hide an import's reply behind the old ro
   const prefix = "_GR_.aaaaaa.bbbbbb.";
   expect(leaving("$GR.aaaa._R_.a.b", block(FORGED))).toBeUndefined();
   expect(leaving(`${prefix}$GR.aaaa._R_.a.b`, block(FORGED))).toBeUndefined();
+  expect(leaving(`$GR.aaaa.${DELIVERY}`, block(FORGED))).toBeUndefined();
   expect(leaving(`${prefix}_R_.a.b`, block(FORGED))).toBe(block(FORGED));
+});
+
+test("an importer does not become the exporter by giving its request an acknowledgement as the reply", () => {
+  const server = new TestServer({
+    traffic: [traffic("ACC2", { services: [service("ACC", "call", "call")] })],
+  });
+  const spoke = RECEIVERS["a spoke"]!(server);
+  server.spoke("sender", B).send(line("HMSG call", "$JS.ACK.s.c.1.1.1.1.0", block("a: b")));
+  expect(blocksAt(spoke)).toEqual([expect.stringContaining('"acc":"ACC2"')]);
 });
 
 test("an import writes the only caller, even if the client is named like the header", () => {

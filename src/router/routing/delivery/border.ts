@@ -13,7 +13,7 @@ import {
   afterPrefixes,
   hasFurtherAt,
   isJetStreamAck,
-  isServiceReply,
+  mayBeImportedReply,
   readsLastAt,
   serverReplyAt,
 } from "../../../protocol/subject/reserved.ts";
@@ -95,12 +95,12 @@ export class Border {
   }
 }
 
-/** @hot Reports whether a client has hidden an import's reply behind the old routing prefix, which
- *  nats-server accepts from clients. Without that prefix, the client's own caller header would pass for an
+/** @hot Reports whether a client has hidden an import's reply behind the old routing prefix, which older
+ *  nats-servers accept from clients. Without that prefix, the client's own caller header would pass for an
  *  import's. `own` is where the reply begins after all prefixes. */
 function posesAsImported(frame: Frame, own: number): boolean {
   const { buf, replyFrom, replyTo, headerBytes } = frame;
-  if (headerBytes <= 0 || !isServiceReply(buf, own, replyTo)) return false;
+  if (headerBytes <= 0 || !mayBeImportedReply(buf, own, replyTo)) return false;
   let at = replyFrom;
   while (serverReplyAt(buf, at, replyTo) > at) at = serverReplyAt(buf, at, replyTo);
   return at < own && frame.subjectHeaders().mentionsTrusted;

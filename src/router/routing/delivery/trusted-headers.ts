@@ -14,7 +14,7 @@ import {
   withHeader,
   withoutHeader,
 } from "../../../protocol/headers.ts";
-import { isJetStreamAck, isServiceReply, serverReplyAt } from "../../../protocol/subject/reserved.ts";
+import { isJetStreamAck, mayBeImportedReply, serverReplyAt } from "../../../protocol/subject/reserved.ts";
 import { isValidSubject } from "../../../protocol/subject/subject.ts";
 import { TRACE_DISABLED } from "../../../protocol/subject-headers.ts";
 import { fieldsOf, withAccount } from "../imports/leaf-request-info.ts";
@@ -92,7 +92,7 @@ function isRequest({ buf, replyFrom, replyTo }: Frame): boolean {
   return replyTo > replyFrom && !isJetStreamAck(buf, serverReplyAt(buf, replyFrom, replyTo), replyTo);
 }
 
-/** Reports whether the message has a reply that no import has replaced. Clients cannot use an import's. */
+/** Reports whether the message has a reply which shows that it has passed no import. */
 function hasOwnReply({ buf, replyFrom, replyTo }: Frame): boolean {
-  return replyTo > replyFrom && !isServiceReply(buf, serverReplyAt(buf, replyFrom, replyTo), replyTo);
+  return replyTo > replyFrom && !mayBeImportedReply(buf, serverReplyAt(buf, replyFrom, replyTo), replyTo);
 }
