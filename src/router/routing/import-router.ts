@@ -9,7 +9,7 @@ import { Count } from "../../lib/counters.ts";
 import { hashBytes, hashStart } from "../../lib/hash.ts";
 import { CHAINED_IMPORTS_MAX, IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
 import { Frame } from "../../protocol/frame.ts";
-import { headerBlockOf, withHeader } from "../../protocol/headers.ts";
+import { headerBlockOf, mentions, withHeader, withoutHeader } from "../../protocol/headers.ts";
 import { afterPrefixes, isJetStreamAck, routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { isValidSubject } from "../../protocol/subject/subject.ts";
 import { TRACE_DISABLED } from "../../protocol/subject-headers.ts";
@@ -21,6 +21,7 @@ import { namesOnlyImported } from "./imports/named-subjects.ts";
 import { isJetStreamCallOnBehalf } from "./imports/on-behalf.ts";
 import {
   type ImportedRequest,
+  REQUEST_INFO,
   type Requester,
   type RequestInfo,
   requestInfoFor,
@@ -230,12 +231,14 @@ export class ImportRouter {
 
 /** Returns the header block for another account, or null if it stays unchanged. Any trace destination is
  *  disabled, even one that we consider invalid, because the next server would publish to it in that
- *  account. */
+ *  account. A response with a reply loses its caller, which would pass for one that an import has written. */
 function headerAcross(frame: Frame, info: RequestInfo | null): Uint8Array | null {
-  if (frame.headerBytes <= 0 || !isTraced(frame)) return info && withRequestInfo(headerBlockOf(frame), info);
   const own = headerBlockOf(frame);
-  const untraced = withHeader(own, 0, own.length, DESTINATION, TRACE_DISABLED);
-  return info === null ? untraced : withRequestInfo(untraced, info);
+  if (own.length === 0 || !frame.subjectHeaders().mentionsTrusted) return info && withRequestInfo(own, info);
+  const untraced = isTraced(frame) ? withHeader(own, 0, own.length, DESTINATION, TRACE_DISABLED) : own;
+  if (info !== null) return withRequestInfo(untraced, info);
+  const hasCaller = frame.replyTo > frame.replyFrom && mentions(untraced, REQUEST_INFO);
+  return hasCaller ? withoutHeader(untraced, REQUEST_INFO) : untraced;
 }
 
 /** Calls each handler with a copy of the message, because a handler may respond after the input buffer has

@@ -179,6 +179,17 @@ test("an importer does not become the exporter by giving its request an acknowle
   expect(blocksAt(spoke)).toEqual([expect.stringContaining('"acc":"ACC2"')]);
 });
 
+test("a responder cannot name a caller in a response that has a reply", () => {
+  const server = new TestServer({ traffic: [traffic("ACC", { services: [service("ACC2", "ask", "ask")] })] });
+  const spoke = RECEIVERS["a spoke"]!(server);
+  const responder = subscribed(server.client(B), "SUB ask 1");
+  // The requester chooses a service's subject as its reply, so the response is a request to that service.
+  server.client(A).send("PUB ask call 0\r\n");
+  const [reply] = /_R_\S+/.exec(responder.receivedRaw())!;
+  responder.send(line(`HPUB ${reply}`, "inbox", block("a: b", `${CALLER}: {"acc":"OTHER"}`)));
+  expect(blocksAt(spoke)).toEqual([block("a: b")]);
+});
+
 test("an import writes the only caller, even if the client is named like the header", () => {
   const services = [service("ACC", "call", "call", { share: true })];
   const server = new TestServer({ traffic: [traffic("ACC2", { services })] });
