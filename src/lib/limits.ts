@@ -87,9 +87,10 @@ export const WRITE_DEADLINE_MILLIS = 10_000;
  *  write_deadline and the timeout of a resumable link's connection. */
 export const INPUT_PAUSE_MILLIS = 8_000;
 
-/** Maximum size in bytes of the headers of a message from a region under an allow list. They are checked and
- *  rewritten in one step, which takes up to 60 ms for a megabyte. JetStream stores at most 64 KiB of headers,
- *  and adds a few more when it returns a stored message. */
+/** Maximum size in bytes of the headers of a message from a region under an allow list, and of a message that
+ *  leaves for another server with a trusted header. They are checked and rewritten in one step, which takes
+ *  up to 60 ms for a megabyte. JetStream stores at most 64 KiB of headers, and adds a few more when it
+ *  returns a stored message. */
 export const UNTRUSTED_HEADER_BYTES_MAX = 72 * KIB;
 
 /** Maximum number of gateway names of one listed region, such as `west/1`. The number is limited because each

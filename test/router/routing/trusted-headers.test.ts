@@ -231,6 +231,15 @@ test("no block leaves for a leaf node with an ambiguous name, whatever Isthmus a
   );
 });
 
+test("a message is dropped and counted if its headers name a caller and exceed 72 KiB", () => {
+  const { receiver, leaving } = pathOf("a client", "a route");
+  const padding = (kib: number): string => `a: ${"b".repeat(kib * 1024)}`;
+  for (const header of [block(padding(71), FORGED), block(padding(72))])
+    expect(leaving("inbox", header)?.length).toBe(header.length);
+  expect(leaving("inbox", block(padding(72), FORGED))?.length).toBeUndefined();
+  expect(receiver.session.counters[Count.Refused]).toBe(1);
+});
+
 test("a block is checked once, however many leaf nodes receive it", () => {
   const millisFor = (leafCount: number): number => {
     const server = new TestServer();
@@ -238,7 +247,7 @@ test("a block is checked once, however many leaf nodes receive it", () => {
       subscribed(server.spoke(`${i}`, A), "LS+ call"),
     );
     const client = server.client(A);
-    const message = line("HPUB call", "", block(...Array<string>(20_000).fill(FORGED)));
+    const message = line("HPUB call", "", block(...Array<string>(2_000).fill(FORGED)));
     const millis = leastProcessorMillis(() => client.send(message));
     expect(blocksAt(leafs.at(-1)!)[0]).toBe(block());
     return millis;

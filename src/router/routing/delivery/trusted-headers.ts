@@ -6,6 +6,7 @@
 import type { Session } from "../../../connection/session/session.ts";
 import { textOf } from "../../../lib/bytes.ts";
 import { Count } from "../../../lib/counters.ts";
+import { UNTRUSTED_HEADER_BYTES_MAX } from "../../../lib/limits.ts";
 import { Frame } from "../../../protocol/frame.ts";
 import {
   hasSoleHeader,
@@ -41,8 +42,8 @@ export class TrustedHeaders {
   constructor(private readonly options: { readonly bindsCaller: boolean }) {}
 
   /** @hot Returns the frame itself if nothing changes, and otherwise a copy that is valid until the next
-   *  message; see viewIn(). Returns null, and counts the request as refused, if its caller is ambiguous. It
-   *  allocates only for a message that mentions a trusted header. */
+   *  message; see viewIn(). Returns null, and counts the request as refused, if its caller is ambiguous or
+   *  its block is too large to check. It allocates only for a message that mentions a trusted header. */
   sent(frame: Frame, to: Receiver): Frame | null {
     if (frame.headerBytes <= 0) return frame;
     const headers = frame.subjectHeaders();
@@ -50,7 +51,7 @@ export class TrustedHeaders {
     if (frame !== this.#of || headers.readCount !== this.#readCount) {
       this.#of = frame;
       this.#readCount = headers.readCount;
-      this.#result = this.#check(frame, to.core);
+      this.#result = frame.headerBytes > UNTRUSTED_HEADER_BYTES_MAX ? null : this.#check(frame, to.core);
     }
     if (this.#result === null) to.counters[Count.Refused]!++;
     return this.#result;
