@@ -7,11 +7,14 @@ import { isWildcard } from "../lib/host-name.ts";
 
 /** Loopback and link-local addresses, which other machines cannot use. */
 const LOCAL = /^(127\.|169\.254\.|::1$|fe[89ab][0-9a-f]:)/i;
+/** A route's first INFO lists the addresses for clients and for WebSocket, and must fit UNKNOWN_LINE_BYTES. A
+ *  Kubernetes node with IPVS has an address for each service of its cluster. */
+const ADDRESSES_MAX = 100;
 
 /**
  * Returns the addresses that clients are told: the advertised address, or else the listen address. A wildcard
  * address is replaced by all IPv4 and IPv6 addresses of this machine that other machines can use, of which
- * there may be none. Source: nats-server, getConnectURLs.
+ * there may be none, up to ADDRESSES_MAX. Source: nats-server, getConnectURLs.
  */
 export function announcedAddresses(
   listener: ListenerAddresses,
@@ -22,6 +25,7 @@ export function announcedAddresses(
   return Object.values(interfaces)
     .flatMap((addresses) => addresses ?? [])
     .filter(({ address }) => !LOCAL.test(address))
+    .slice(0, ADDRESSES_MAX)
     .map(({ address }) => ({ host: address, port }));
 }
 

@@ -2,10 +2,11 @@
 
 import { expect, test } from "bun:test";
 import type { NetworkInterfaceInfo } from "node:os";
-import { announcedAddress } from "../../src/appliance/announced-addresses.ts";
+import { announcedAddress, announcedAddresses } from "../../src/appliance/announced-addresses.ts";
 import { coreOptions } from "../../src/appliance/core-options.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
 import { urlKey } from "../../src/connection/gateway/options.ts";
+import { UNKNOWN_LINE_BYTES } from "../../src/lib/limits.ts";
 import { infoOf, SERVER_ID, TestServer, url } from "../support/test-server.ts";
 
 const at = (address: string, internal = false): NetworkInterfaceInfo =>
@@ -26,6 +27,14 @@ test.each([
 ])("listening on %s", (host, interfaces, told) => {
   const listen = { host, port: 7222 };
   expect(announcedAddress({ listen, advertise: null }, interfaces)).toEqual({ host: told, port: 7222 });
+});
+
+test("a route accepts the addresses of a machine that has a thousand", () => {
+  const eth0 = Array.from({ length: 1_000 }, (_, i) => at(`2001:db80:1111:2222:3333:4444:5555:${1_000 + i}`));
+  const listen = { host: "0.0.0.0", port: 14_222 };
+  const urls = announcedAddresses({ listen, advertise: null }, { eth0 }).map(urlKey);
+  const info = `INFO ${JSON.stringify({ connect_urls: urls, ws_connect_urls: urls })}`;
+  expect(info.length).toBeLessThan(UNKNOWN_LINE_BYTES * 0.75);
 });
 
 test("an advertised address has priority, and its port is optional", () => {
