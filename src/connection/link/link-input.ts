@@ -275,6 +275,8 @@ export abstract class LinkInput {
     if (session === null || this.isClosed) return this.#clear(false);
     if (session.isLowPriority) this.#readChunk(session, CHUNK_BYTES);
     else this.#read(session, Math.max(DRAIN_MILLIS, millis), () => this.#budget?.isOver() ?? false);
+    // A login that waits for a decision has had its turn, so it may time out again.
+    if (session.waiting?.decide != null) this.loginHandled();
     if (this.#hasWork || this.awaitsRoom) return;
     this.#isLoginQueued &&= session.wantsResumable;
     this.#resumedAt = this.clock.now();

@@ -118,6 +118,18 @@ test("a client's login may wait for 10 s, which is longer than the authenticatio
   expect(session.deadline).toBe(hashing.server.now + 10_000);
 });
 
+test("a login that has waited for its turn still times out while it waits for its password check", () => {
+  const hashing = new HashingServer();
+  const socket = hashing.unauthenticated();
+  hashing.driver.inputBudget.begin(hashing.subscriber.session, hashing.server.now - 10);
+  socket.send(CONNECT, message("PUB", 1));
+  expect(socket.link.isLoginQueued).toBe(true);
+  socket.cut();
+  hashing.settle();
+  hashing.driver.tick(hashing.server.now + 10_000);
+  expect(socket.session.closing).toBe("Authentication Timeout");
+});
+
 test("a resumable link begins with all frames that arrived during the login", async () => {
   const server = new HashingServer();
   const socket = server.leaf();
