@@ -34,8 +34,14 @@ export interface TlsHandshake {
 
 /** Starts the handshake, now or in a later turn; see handshake-budget.ts. */
 export function startTls(driver: Driver, socket: Socket<Link>, handshake: TlsHandshake): void {
-  driver.handshakeBudget.add(new RunningHandshake(driver, socket, handshake));
+  // A paused handshake keeps its first bytes, and one read can have 512 KiB.
+  if ((handshake.first?.length ?? 0) > TLS_CLIENT_BYTES_MAX) handshake.failed(tooLarge(TLS_CLIENT_BYTES_MAX));
+  else driver.handshakeBudget.add(new RunningHandshake(driver, socket, handshake));
   driver.planTurn();
+}
+
+function tooLarge(bytesMax: number): string {
+  return `the peer's handshake exceeds ${bytesMax} bytes; shorten its certificate chain`;
 }
 
 class RunningHandshake implements PausableHandshake {
@@ -156,8 +162,7 @@ class RunningHandshake implements PausableHandshake {
     // that crosses the limit is still processed, unless a handshake with this address has just failed.
     const counted = handshakeBudget.isSuspect(this.ip) ? this.#receivedBytes : before;
     if (mayRun && counted <= bytesMax) return true;
-    const tooLarge = `the peer's handshake exceeds ${bytesMax} bytes; shorten its certificate chain`;
-    this.#end(mayRun ? tooLarge : CLOSED_IN_HANDSHAKE);
+    this.#end(mayRun ? tooLarge(bytesMax) : CLOSED_IN_HANDSHAKE);
     return false;
   }
 

@@ -230,6 +230,16 @@ describeUnless(why, "clients of our listener", () => {
       expect(left.heard).toBe("");
     });
 
+    test("a first read that exceeds the limit of a handshake is refused at once, and not kept", async () => {
+      const dialler = await dial(open({ allowClear: true }));
+      const session = await rig.core.session();
+      using add = spyOn(rig.driver.handshakeBudget, "add");
+      dialler.says(new Uint8Array(20_000).fill(0x16));
+      expect(await session.ends()).toBe("TLS Handshake Failure");
+      expect(add).not.toHaveBeenCalled();
+      await eventually(() => expect(rig.core.lines.join("\n")).toContain("exceeds 16384 bytes"));
+    });
+
     test("a client that does not complete the handshake is closed after the timeout", async () => {
       const dialler = await dial(open({ allowClear: true }, { timeoutMillis: 100 }));
       const session = await rig.core.session();
