@@ -259,9 +259,10 @@ export const S2_STOCK_BYTES = 16 * MIB;
 export const LEAF_INTEREST_MAX = 8_000_000;
 
 /** Maximum bytes that a peer may send in a TLS handshake. A chain of five certificates with RSA keys of 4,096
- *  bits needs about 10 KiB. A server gets more, because it also lists the authorities that it trusts. */
+ *  bits needs about 10 KiB. A server also lists the authorities that it trusts, which takes 15 KiB for a
+ *  system's whole bundle. With name constraints, the time to verify grows with the square of the size. */
 export const TLS_CLIENT_BYTES_MAX = 16 * KIB;
-export const TLS_SERVER_BYTES_MAX = 64 * KIB;
+export const TLS_SERVER_BYTES_MAX = 32 * KIB;
 
 /** Bytes of input that a session holds while its login waits. Beyond it the socket is no longer read. */
 export const HELD_BYTES_MAX = 16 * KIB;

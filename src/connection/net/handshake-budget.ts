@@ -67,11 +67,6 @@ export class HandshakeBudget {
     this.endStep();
   }
 
-  /** Whether a handshake with this address has failed recently. */
-  isSuspect(ip: string): boolean {
-    return this.clock.now() < (this.#suspects.get(networkOf(ip)) ?? Number.NEGATIVE_INFINITY);
-  }
-
   /** Call it when Bun is about to run a step. Returns false if the handshake is paused, in which case the
    *  caller must prevent the step. Bun reads a paused socket only if the peer has reset the connection. */
   beginStep(handshake: PausableHandshake): boolean {
@@ -117,7 +112,8 @@ export class HandshakeBudget {
 
   /** Suspect addresses come last. Apart from that, a handshake that is under way comes before a new one. */
   #rankOf({ ip, isUnderWay }: PausableHandshake): number {
-    return (this.isSuspect(ip) ? 2 : 0) + (isUnderWay ? 0 : 1);
+    const isSuspect = this.clock.now() < (this.#suspects.get(networkOf(ip)) ?? Number.NEGATIVE_INFINITY);
+    return (isSuspect ? 2 : 0) + (isUnderWay ? 0 : 1);
   }
 
   #pause(handshake: PausableHandshake): void {

@@ -153,14 +153,15 @@ class RunningHandshake implements PausableHandshake {
 
   /** Called before Bun processes this many bytes. Returns false if it has ended the handshake instead. */
   #beginStep(bytes: number): boolean {
-    const { handshakeBudget } = this.driver;
-    const bytesMax = this.handshake.names === null ? TLS_CLIENT_BYTES_MAX : TLS_SERVER_BYTES_MAX;
-    const mayRun = handshakeBudget.beginStep(this);
+    const { context, names } = this.handshake;
+    const bytesMax = names === null ? TLS_CLIENT_BYTES_MAX : TLS_SERVER_BYTES_MAX;
+    const mayRun = this.driver.handshakeBudget.beginStep(this);
     const before = this.#receivedBytes;
     this.#receivedBytes += bytes;
     // A client may send messages right behind its handshake, and in TLS 1.3 the two look alike. So the read
-    // that crosses the limit is still processed, unless a handshake with this address has just failed.
-    const counted = handshakeBudget.isSuspect(this.ip) ? this.#receivedBytes : before;
+    // that crosses the limit is still processed, but only if it cannot hold certificates for us to verify.
+    // One read of those can take more than a second.
+    const counted = names === null && !context.asksForCertificate ? before : this.#receivedBytes;
     if (mayRun && counted <= bytesMax) return true;
     this.#end(mayRun ? tooLarge(bytesMax) : CLOSED_IN_HANDSHAKE);
     return false;

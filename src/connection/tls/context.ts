@@ -95,6 +95,11 @@ export class TlsContext {
     return this.#server;
   }
 
+  /** Whether a peer that connects to us must present a certificate. */
+  get asksForCertificate(): boolean {
+    return this.#options.verify;
+  }
+
   get timeoutMillis(): Millis {
     return this.#options.timeoutMillis;
   }

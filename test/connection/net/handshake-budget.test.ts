@@ -113,13 +113,24 @@ test("a process that was stopped during a step does not hold up later handshakes
   expect(loop.turnsUntil(2).length).toBeLessThan(25);
 });
 
-test("an address is suspect for 10 s after a failed handshake, but not after a health check's probe", () => {
+test("an address waits for others for 10 s after a failed handshake, but not after a health check", () => {
   const loop = new Loop();
+  /** Whether a handshake from this address ends before an older one from elsewhere. */
+  const goesFirst = (ip: string): boolean => {
+    const count = loop.ended.length;
+    loop.add("slow", "10.0.0.9", 20);
+    loop.turn();
+    loop.add("older", "10.0.0.8", 1);
+    loop.add("newer", ip, 1);
+    loop.turnsUntil(count + 3);
+    return loop.ended.at(-1) === "older";
+  };
   loop.add("stranger", "10.0.0.2", 1);
   loop.turn();
-  loop.budget.remove(loop.add("probe", "10.0.0.1", 1), true);
-  const suspects = (): boolean[] => ["10.0.0.1", "10.0.0.2"].map((ip) => loop.budget.isSuspect(ip));
-  expect(suspects()).toEqual([false, true]);
+  const probe = loop.add("probe", "10.0.0.1", 1);
+  probe.pause();
+  loop.budget.remove(probe, true);
+  expect([goesFirst("10.0.0.1"), goesFirst("10.0.0.2")]).toEqual([true, false]);
   loop.now += 10_000;
-  expect(suspects()).toEqual([false, false]);
+  expect(goesFirst("10.0.0.2")).toBe(true);
 });

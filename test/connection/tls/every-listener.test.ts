@@ -140,18 +140,26 @@ describeUnless(why, "TLS of every listener", () => {
 
   const ASKING = Object.keys(WAYS).filter((name) => name !== "monitoring");
 
-  test.each(ASKING)("%s may send much behind its handshake, but not in it", async (name) => {
+  test.each(ASKING)("%s is refused if its certificates exceed the limit of a handshake", async (name) => {
     const way = WAYS[name]!;
     const port = open(way, new TlsContext({ ...own, verify: true }));
-    const { request, response } = EXCHANGES[way.kind];
-    const call = { port, afterInfo: way.afterInfo, request, response };
-    const eager = way.kind === "websocket" ? request : `${"+OK\r\n".repeat(20_000)}${request}`;
-    expect(await acceptsTls({ ...call, certificate: ours, request: eager })).toBe(true);
-    // From now on, this address gets no benefit of the doubt.
-    expect(await acceptsTls({ ...call, certificate: theirs })).toBe(false);
+    const call = { port, afterInfo: way.afterInfo, ...EXCHANGES[way.kind] };
+    // The listener has no handler for ciphertext once this first handshake is over.
+    expect(await acceptsTls({ ...call, certificate: ours })).toBe(true);
     expect(await acceptsTls({ ...call, certificate: padded })).toBe(false);
     expect(await acceptsTls({ ...call, certificate: ours })).toBe(true);
   });
+
+  test.each(ASKING.filter((name) => WAYS[name]!.kind === "client"))(
+    "%s may send much right behind a handshake without certificates",
+    async (name) => {
+      const way = WAYS[name]!;
+      const port = open(way, new TlsContext(own));
+      const request = `${"+OK\r\n".repeat(20_000)}${PING.request}`;
+      const call = { ...PING, port, afterInfo: way.afterInfo, certificate: null, request };
+      expect(await acceptsTls(call)).toBe(true);
+    },
+  );
 
   test.each([false, true])(
     "a dialer limits a server's handshake too; TLS first: %p",
@@ -172,7 +180,7 @@ describeUnless(why, "TLS of every listener", () => {
       spoke.driver.dialLeaf(dialOf("nats", tap.port, { index: 0, handshakeFirst }));
       await eventually(() =>
         expect([...spoke.core.failures, ...spoke.core.lines].join()).toContain(
-          "handshake exceeds 65536 bytes",
+          "handshake exceeds 32768 bytes",
         ),
       );
     },

@@ -61,12 +61,6 @@ describeWith("TLS handshakes", ["isthmus", "2.15"], () => {
       { name: "WEST", kind: "2.15", gateway: { tls } },
     );
     await allReach(...(await world.clients()));
-    // A failed handshake makes the limit strict for its address.
-    const box = world.member("BOX");
-    await strangers(box.ports.gateway, makeChain(files.dir, 2, "P-521")(2), 1, 1);
-    await world.member("WEST").restart();
-    await world.meshed();
-    expect(box.log).not.toContain("exceeds");
   });
 
   testUnless(why, "1,000 edge servers that connect at once all log in", async () => {
