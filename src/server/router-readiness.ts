@@ -149,6 +149,9 @@ export class Readiness {
    *  has then found that the same ones are down for them too. */
   #unconfirmed(): string | null {
     const { pair, routes, knownServers } = this.core;
+    // A server sends its INFO before it checks our login, and checking a hashed password takes a while.
+    const early = routes.servers.find(({ solicited, isMutual }) => solicited !== null && !isMutual);
+    if (early !== undefined) return `waiting for "${early.peer.serverName}" to accept the route`;
     const silent = routes.servers.find((route) => knownServers.links.reportOf(route) === undefined);
     if (pair === null ? routes.servers.length > 0 && silent === undefined : pair.behindPeer !== null)
       return null;

@@ -64,6 +64,16 @@ describe("the readiness of a box", () => {
     expect(readiness(one)).toEqual([null, expect.stringContaining(ALONE)]);
   });
 
+  test("does not count a route on which the other box is still checking the password", () => {
+    const one = new Box("gw-1", { route: { urls: [url("gw-2", 6222)] } });
+    one.core.start(one.now);
+    const route = one.rawRoute(one.routeDials[0]!);
+    route.send(routeInfoOf("gw-2"));
+    expect(one.core.readiness.missing()).toBe('waiting for "gw-2" to accept the route');
+    route.send("PING");
+    expect(one.core.readiness.missing()).toBeNull();
+  });
+
   test("does not need a region or a box that is down for another box too", () => {
     const [one, two] = boxes(3);
     one.join(two);
