@@ -155,13 +155,13 @@ export class Readiness {
     const silent = routes.servers.find((route) => knownServers.links.reportOf(route) === undefined);
     if (pair === null ? routes.servers.length > 0 && silent === undefined : pair.behindPeer !== null)
       return null;
-    const regions = [...regionStates(this.core)].filter(
-      ([, { state, configured }]) => configured && state !== "up",
-    );
-    const down = [
-      ...knownServers.cluster.unreached.map(describeRoute),
-      ...regions.map(([region]) => this.#describe(region)),
-    ];
+    const boxes = knownServers.cluster.unreached;
+    const notUp = [...regionStates(this.core)]
+      .filter(([, { state, configured }]) => configured && state !== "up")
+      .map(([region]) => region);
+    // A region that has not dialed this box may well have dialed one to which we have no route.
+    const regions = notUp.filter((region) => boxes.length === 0 || this.#undialedRegions.includes(region));
+    const down = [...boxes.map(describeRoute), ...regions.map((region) => this.#describe(region))];
     if (down.length === 0) return null;
     const why =
       silent === undefined

@@ -46,6 +46,12 @@ describe("the readiness of a box", () => {
     expect(readiness(one)).toEqual([null, `${ALONE}: route gw-2:6222 (connection refused)`]);
   });
 
+  test("without a route does not blame a region that may have dialed the other box", () => {
+    const [one] = boxes(2);
+    one.dialB(["n1.b"]);
+    expect(readiness(one)).toEqual([null, `${ALONE}: route gw-2:6222 (connection refused)`]);
+  });
+
   test("that a running box refuses is not enough for a load balancer, until it reaches its regions", () => {
     const [one] = boxes(2, { reason: "TLS Handshake Failure", kind: "other", why: "expired" });
     expect(readiness(one)).toEqual(both("missing connections: route gw-2:6222 (expired), region B"));
