@@ -416,3 +416,11 @@ test.each([
   const found = diagnostics(`gateway: {name: A, gateways: [{name: B, url: "nats://h", ${rule}}]}`);
   expect(found.some((each) => each.includes(`warning: ${message}`))).toBe(true);
 });
+
+test("a hashed route password gets a warning only if a route's URL has no login", () => {
+  const of = (url: string) =>
+    diagnostics(`cluster: {name: a, host: h, port: 1, authorization: {user: u, password: $2a$11$x},
+      routes: [${url}]}`).filter((line) => line.includes("hash"));
+  expect(of("nats://x")).toEqual([expect.stringContaining("with user and password in their URLs")]);
+  expect(of("nats://u:p@x")).toEqual([]);
+});

@@ -231,13 +231,15 @@ function checkSameName({ gateway }: Settings, { name }: ClusterSettings, locatio
   locations.onValue([...HERE, "name"], message);
 }
 
-function checkAuthorization({ authorization }: ClusterSettings, locations: Locations): void {
+function checkAuthorization({ authorization, routes = [] }: ClusterSettings, locations: Locations): void {
   if (authorization === undefined) return;
   const { password } = authorization;
   const path = [...HERE, "authorization"];
   checkLogin(authorization, path, false, locations);
   if (password === undefined || !isHash(password)) return;
-  const message = "a hash cannot be sent to other servers; write the password, or $NAME of a variable";
+  if (routes.length > 0 && routes.every((url) => url.user !== null)) return;
+  const message =
+    "a hash cannot be sent to other servers; list them all in routes, with user and password in their URLs";
   locations.onValue([...path, "password"], message, "warning");
 }
 
