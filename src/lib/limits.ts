@@ -284,6 +284,12 @@ export const GRANTED_ANSWERS_MAX = 4_096;
 export const FETCHES_MAX = 512;
 export const WAITING_LOGINS_MAX = 4_096;
 
+/** The destinations of all mappings in an account JWT, and the subjects in each list of its default
+ *  permissions and templates. They are compiled in one step, and a message may be compared with each of them.
+ *  Above either limit, the JWT is invalid. nats-server has no such limits. */
+export const JWT_MAPPINGS_MAX = 4_096;
+export const JWT_PERMISSIONS_MAX = 4_096;
+
 /** Timeout in milliseconds for fetching an account. */
 export const FETCH_MILLIS_MAX = 5_000;
 

@@ -1,6 +1,7 @@
 // Validates the claims of operator, account and user JWTs, with nats-server's messages, which are shown to
 // the account's owner. Source: client-and-auth.md §4.
 
+import { JWT_MAPPINGS_MAX, JWT_PERMISSIONS_MAX } from "../../lib/limits.ts";
 import { isAtLeast, NATS_VERSION } from "../../lib/version.ts";
 import { SubjectTransform } from "../../protocol/subject/mapping.ts";
 import type { AccountClaims, ExportClaim, ImportClaim, WeightedMapping } from "./account-claims.ts";
@@ -39,6 +40,8 @@ export function operatorFault(claims: OperatorClaims): string | null {
 
 /** Returns up to FAULTS_SHOWN_MAX errors in the claims. None of the checks depends on the current time. */
 export function accountFaults(claims: AccountClaims): string[] {
+  const excess = sizeFault(claims);
+  if (excess !== null) return [excess];
   // Validate the subjects first, and stop if any is invalid: an invalid subject may have too many tokens for
   // the overlap checks below.
   const subjects = [...claims.imports, ...claims.exports].flatMap(({ subject }) => subjectFaults(subject));
@@ -59,6 +62,28 @@ export function accountFaults(claims: AccountClaims): string[] {
     faults.push(`unknown cluster traffic option: ${quoted(claims.clusterTraffic)}`);
   }
   return faults.slice(0, FAULTS_SHOWN_MAX);
+}
+
+/** Returns which of our own limits the claims exceed, or null. */
+function sizeFault({ mappings, defaultPermissions, signingKeys }: AccountClaims): string | null {
+  const advice = "use wildcards to combine them";
+  // A mapping without destinations costs as much as one with a single destination.
+  const count = mappings.values().reduce((sum, { length }) => sum + Math.max(1, length), 0);
+  if (count > JWT_MAPPINGS_MAX)
+    return `the mappings have ${count} destinations, but Isthmus allows ${JWT_MAPPINGS_MAX}: ${advice}`;
+  const templates = [...signingKeys].flatMap(([key, scope]) =>
+    scope === null ? [] : [[`the template of ${truncated(key)}`, scope.template.permissions] as const],
+  );
+  for (const [where, { publish, subscribe }] of [
+    ["default_permissions", defaultPermissions] as const,
+    ...templates,
+  ]) {
+    const lists = [publish.allow, publish.deny, subscribe.allow, subscribe.deny];
+    const most = Math.max(...lists.map((list) => list?.length ?? 0));
+    if (most > JWT_PERMISSIONS_MAX)
+      return `a list in ${where} has ${most} subjects, but Isthmus allows ${JWT_PERMISSIONS_MAX}: ${advice}`;
+  }
+  return null;
 }
 
 function importFaults(claim: ImportClaim, importer: string): string[] {

@@ -122,8 +122,8 @@ export function allowedResponses(max: number, expiresMillis: number): AllowedRes
 
 /** Removes an empty allow list. Use it only for subscribe permissions, because in a publish permission an
  *  empty allow list allows nothing. */
-function withoutEmptyAllow({ allow, deny }: Permission): Permission {
-  return { allow: allow?.length === 0 ? null : allow, deny };
+function withoutEmptyAllow(permission: Permission): Permission {
+  return permission.allow?.length === 0 ? { ...permission, allow: null } : permission;
 }
 
 function orDefault(value: number, instead: number): number {

@@ -4,6 +4,7 @@
 import { bytesOf } from "../../lib/bytes.ts";
 import { hasWildcard, isValidSubject } from "../../protocol/subject/subject.ts";
 import { SubjectList } from "./subject-list.ts";
+import type { SubscribeLists } from "./subscribe-filter.ts";
 
 /** Each entry is a subject, possibly with wildcards. In subscribe permissions it may also be `subject
  *  queue`. */
@@ -100,8 +101,10 @@ export class SubjectFilter {
 }
 
 /** Caches one compiled filter for each permission. Without the cache, a region's allow and deny lists would
- *  be compiled again for every account, each time the region connects. */
+ *  be compiled again for every account, each time the region connects. Likewise, a new account JWT would
+ *  compile its default permissions for each of the account's connections, all in one step. */
 export class SharedFilters {
+  readonly subscribeLists = new WeakMap<Permission, SubscribeLists>();
   readonly #known = new WeakMap<Permission, SubjectFilter>();
 
   of(permission: Permission): SubjectFilter {

@@ -4,7 +4,7 @@
 import { bytesOf } from "../../lib/bytes.ts";
 import { collides, covers, matches } from "../../protocol/subject/match.ts";
 import { hasWildcard } from "../../protocol/subject/subject.ts";
-import { type Permission, SubjectFilter, subjectAndQueue } from "./permission.ts";
+import { type Permission, type SharedFilters, SubjectFilter, subjectAndQueue } from "./permission.ts";
 
 /** An entry with a queue group, such as `orders.> workers`; both may have wildcards. */
 interface QueueEntry {
@@ -12,6 +12,9 @@ interface QueueEntry {
   readonly queue: Uint8Array;
   readonly queueHasWildcard: boolean;
 }
+
+/** The compiled lists of a permission, which hold no state of a connection. */
+export type SubscribeLists = ReturnType<typeof compile>;
 
 export class SubscribeFilter {
   /** Allows everything. */
@@ -28,11 +31,15 @@ export class SubscribeFilter {
   /** Whether the client may still have subscriptions that only its earlier permissions allowed. */
   hasUncheckedSubscriptions = false;
 
-  constructor(private readonly permission: Permission) {
-    const { allow, deny } = permission;
-    this.plain = new SubjectFilter({ allow: allow === null ? null : plainOf(allow), deny: plainOf(deny) });
-    this.#allow = queuedOf(allow ?? []);
-    this.#deny = queuedOf(deny);
+  constructor(
+    private readonly permission: Permission,
+    shared?: SharedFilters,
+  ) {
+    const { plain, allow, deny } =
+      shared?.subscribeLists.getOrInsertComputed(permission, compile) ?? compile(permission);
+    this.plain = plain;
+    this.#allow = allow;
+    this.#deny = deny;
     this.isOpen = this.plain.isOpen && this.#allow.length === 0 && this.#deny.length === 0;
   }
 
@@ -88,6 +95,11 @@ export class SubscribeFilter {
       (entry) => matches(entry.subject, 0, entry.subject.length, buf, from, to) && names(entry, queue),
     );
   }
+}
+
+function compile({ allow, deny }: Permission) {
+  const plain = new SubjectFilter({ allow: allow === null ? null : plainOf(allow), deny: plainOf(deny) });
+  return { plain, allow: queuedOf(allow ?? []), deny: queuedOf(deny) };
 }
 
 function plainOf(entries: readonly string[]): string[] {

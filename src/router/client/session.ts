@@ -385,8 +385,8 @@ export class ClientSession extends ProtocolSession {
   }
 
   #grant({ publish, subscribe, allowResponses }: EffectivePermissions): void {
-    this.in = publish === null ? SubjectFilter.ALL : new SubjectFilter(publish);
-    this.out = subscribe === null ? SubscribeFilter.ALL : new SubscribeFilter(subscribe);
+    this.in = publish === null ? SubjectFilter.ALL : this.core.filters.of(publish);
+    this.out = subscribe === null ? SubscribeFilter.ALL : new SubscribeFilter(subscribe, this.core.filters);
     // Keep `answers` if allow_responses is unchanged, so that responses to earlier requests stay allowed.
     if (this.answers?.isFor(allowResponses) === true) return;
     this.answers = allowResponses && new ResponsePermissions(allowResponses, () => this.core.now());

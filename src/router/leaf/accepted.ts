@@ -10,7 +10,6 @@ import {
   SUBSCRIPTIONS_FULL,
 } from "../../access/accounts/login.ts";
 import type { EffectivePermissions } from "../../access/jwt/rights.ts";
-import { SubjectFilter } from "../../access/permissions/permission.ts";
 import { ResponsePermissions } from "../../access/permissions/response-permissions.ts";
 import { SubscribeFilter } from "../../access/permissions/subscribe-filter.ts";
 import { type CloseReason, reasonOfError } from "../../connection/session/close.ts";
@@ -163,9 +162,9 @@ export class LeafAccepted extends LeafSession {
     this.reader.lineMax = this.limits.maxControlLine;
     const responses = login.responses ?? null;
     const answers = responses && new ResponsePermissions(responses, () => this.core.now());
-    const groups = new SubscribeFilter(login.subscribe ?? EVERYTHING);
+    const groups = new SubscribeFilter(login.subscribe ?? EVERYTHING, this.core.filters);
     const out = groups.plain.alsoDenying({ deny: asked.denyPub });
-    const permitted = { in: new SubjectFilter(login.publish ?? EVERYTHING), out };
+    const permitted = { in: this.core.filters.of(login.publish ?? EVERYTHING), out };
     this.grant({ ...permitted, permitted, groups, answers });
     this.#isUntrusted = out.hasAllowList;
     this.host.replaceDuplicate(this);

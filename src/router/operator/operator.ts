@@ -7,6 +7,7 @@ import type { AccountClaims } from "../../access/jwt/claims.ts";
 import { isPublicKey } from "../../access/jwt/nkey.ts";
 import { isRefusal, isUnreadable, type RefusalCode } from "../../access/jwt/refusal.ts";
 import type { Stored } from "../../access/jwt/resolver-store.ts";
+import type { EffectivePermissions } from "../../access/jwt/rights.ts";
 import { type PresentedUser, Trust } from "../../access/jwt/trust.ts";
 import { connectionLimits, defaultPermissions } from "../../access/jwt/user-login.ts";
 import type { CloseReason } from "../../connection/session/close.ts";
@@ -481,14 +482,18 @@ export class Operator {
       this.core.environment.log.warn(`Account ${key} has expired`);
       return this.#closeAll(key, EXPIRED);
     }
-    this.core.logins.members.review(key, claims.limits, (member) => this.#reviewMember(member, claims));
+    // The connections get the same object, so that they share its compiled lists.
+    const defaults = defaultPermissions(claims);
+    this.core.logins.members.review(key, claims.limits, (member) =>
+      this.#reviewMember(member, claims, defaults),
+    );
   }
 
-  #reviewMember(member: AccountMember, claims: AccountClaims): void {
+  #reviewMember(member: AccountMember, claims: AccountClaims, defaults: EffectivePermissions): void {
     if (member.identity === null) return;
     const { user } = member.identity;
     const refusal = this.#trust.review(user, claims, this.#nowSeconds());
-    const permissions = user.usesDefaults ? defaultPermissions(claims) : null;
+    const permissions = user.usesDefaults ? defaults : null;
     if (refusal !== null) {
       this.core.environment.log.warn(`${member.name} - ${refusal.text}`);
       // As in nats-server, a client first learns which subscriptions the new default permissions deny.

@@ -232,6 +232,23 @@ describe("claims with any content", () => {
     expect(jwts.map(asAccount)).toEqual(["granted", "granted", "malformed"]);
     expect(processorMillis() - before).toBeLessThan(2_000);
   });
+
+  const subjects = (length: number): string[] => Array.from({ length }, (_, i) => `a.${i}`);
+  const scope = (template: object) => ({ kind: "user_scope", key: publicKey(createAccount()), template });
+
+  test.each<[string, (list: string[]) => object]>([
+    ["mappings", (list) => ({ mappings: Object.fromEntries(list.map((from) => [from, []])) })],
+    ["destinations", (list) => ({ mappings: { b: list.map((subject) => ({ subject, cluster: subject })) } })],
+    ["default permissions", (deny) => ({ default_permissions: { sub: { deny } } })],
+    ["permissions in a template", (allow) => ({ signing_keys: [scope({ pub: { allow } })] })],
+  ])("with more than 4,096 %s are refused", (_, claims) => {
+    const read = (count: number) => {
+      const nats = { type: "account", version: 2, ...claims(subjects(count)) };
+      return trust.account(signed(operator, { sub: publicKey(home.keys), nats }), NOW);
+    };
+    expect(codeOf(read(4_096))).toBe("granted");
+    expect(read(4_097)).toMatchObject({ text: expect.stringMatching(/4097 \w+, but Isthmus allows 4096/) });
+  });
 });
 
 test("no rejection contains a JWT, or more than a line of text from it", async () => {

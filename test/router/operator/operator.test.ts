@@ -477,6 +477,19 @@ describe("an updated account JWT", () => {
     expect(other.received()).toEqual(["MSG b 2 2", "hi"]);
   });
 
+  test("compiles the default permissions once for all connections", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const [one, other] = [comes(server, bob).session, comes(server, bob).session];
+    update(
+      server,
+      await renewed(red, { default_permissions: { pub: { deny: ["a"] }, sub: { deny: ["b"] } } }),
+    );
+    expect([one.in.isOpen, one.out.isOpen]).toEqual([false, false]);
+    expect(other.in).toBe(one.in);
+    expect(other.out.plain).toBe(one.out.plain);
+  });
+
   test("reports the subscriptions that it denies before it closes a revoked client", async () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([red]);
