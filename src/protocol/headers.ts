@@ -75,6 +75,9 @@ export function hasSoleHeader(headers: Uint8Array, name: string): boolean {
   if (indexOfName(block, at + 1, block.length, wanted) >= 0) return false;
   if (block.indexOf(BLOCK_END) !== block.length - BLOCK_END.length) return false;
   const end = block.indexOf(CR, at);
+  const value = textOf(block, at + name.length + 1, end);
+  // Parsers differ in the white space that they trim, apart from spaces and tabs.
+  if (/[^ \t]/.test(value.replace(value.trim(), ""))) return false;
   return block.indexOf(LF, at) === end + 1 && !isBlank(block[end + 2]);
 }
 

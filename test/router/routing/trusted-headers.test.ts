@@ -33,6 +33,7 @@ const AMBIGUOUS = [
   block(`${CALLER}: {"acc":"ACC","name":"${ORIGIN}"}`),
   block(`${CALLER} : {"acc":"ACC2"}`),
   block(`${FORGED} {}`),
+  block(`${CALLER}: \v{"acc":"ACC"}`),
   block(`${CALLER}: {"a":1,\n"acc":"ACC2"}`),
   block(FORGED, " folded"),
   block("a: b", ` ${FORGED}`),
@@ -121,6 +122,11 @@ function expectUnambiguous(header: string): void {
     expect(header.indexOf("\r\n\r\n")).toBe(header.length - 4);
   }
 }
+
+test.each(LEAFS)("%s gets only one account in a caller that names two", (to) => {
+  const left = pathOf("a client", to).leaving("_INBOX.a", block(`${CALLER}: {"acc":"ACC2","acc":"ACC"}`));
+  expect(left).toBe(block(`${CALLER}: {"acc":"ACC"}`));
+});
 
 describe.each(PATHS)("from %s to %s", (from, to) => {
   test("a request with an ambiguous caller is dropped and counted, and both connections stay open", () => {

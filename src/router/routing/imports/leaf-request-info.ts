@@ -3,7 +3,7 @@
 // one. A sidecar is a part of its cluster, so its connection to that cluster is exempt. Source: rewrites.md
 // §4.
 
-import { parseJson } from "../../../lib/json.ts";
+import { jsonOf, parseJson } from "../../../lib/json.ts";
 import { Frame } from "../../../protocol/frame.ts";
 import { headerBlockOf } from "../../../protocol/headers.ts";
 import type { LeafSession } from "../../leaf/session.ts";
@@ -71,8 +71,11 @@ export function withAccount(
   // Go ignores the case of a field's name, so the account could hide in a second field such as `ACC`.
   const accounts = fields.filter(([name]) => name === "acc").map(([, value]) => value);
   const acc = rename(typeof accounts[0] === "string" ? accounts[0] : "");
-  if (accounts.length === 1 && accounts[0] === acc) return null;
-  const kept = Object.fromEntries(fields.filter(([name, value]) => FIELDS.has(name) && isFlat(value)));
+  const flat = fields.filter(([, value]) => isFlat(value));
+  // `fields` has only the last of two fields with the same name, and another parser may take the first.
+  const isPlain = jsonOf(Object.fromEntries(flat)) === requestInfo(headers);
+  if (isPlain && accounts[0] === acc) return null;
+  const kept = Object.fromEntries(flat.filter(([name]) => FIELDS.has(name)));
   return withRequestInfo(headers, { ...kept, acc });
 }
 
