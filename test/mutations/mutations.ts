@@ -317,6 +317,27 @@ export const MUTATIONS: readonly Mutation[] = [
     scenario: "hostile",
   },
   {
+    what: "the account in a request's body overrides the account that asks",
+    file: "src/monitoring/requests.ts",
+    from: "{ ...read, account: context.account }",
+    to: "{ ...read, account: read.account || context.account }",
+    scenario: "hostile",
+  },
+  {
+    what: "a revoked activation token still opens a private export",
+    file: "src/access/jwt/activation.ts",
+    from: "!isRevoked(revocations, importer, issuedAt)",
+    to: "true",
+    scenario: "hostile",
+  },
+  {
+    what: "a route needs only the right user name",
+    file: "src/router/peers/routes.ts",
+    from: "return isRight === true ? user === wanted : isRight;",
+    to: "return user === wanted;",
+    scenario: "hostile",
+  },
+  {
     what: "the slow path delivers one small message in fifty twice",
     file: "src/router/routing/delivery/delivery.ts",
     from: "this.#toClient(frame, views, subscription);\n      reached++;",

@@ -11,6 +11,7 @@ export const CLOSED_ACCOUNT = "TWO";
  *  hostile region. */
 export const TENANT_ACCOUNT = "THREE";
 export const ACCOUNTS = [OPEN_ACCOUNT, CLOSED_ACCOUNT, TENANT_ACCOUNT] as const;
+export const SYSTEM_ACCOUNT = "$SYS";
 
 export interface Share {
   readonly type: "stream" | "service";
@@ -34,6 +35,16 @@ const SHARES: readonly Share[] = [
   { ...FROM_TENANT, type: "stream", subject: "prices.*", to: "public.prices.$1" },
   { ...FROM_TENANT, type: "service", subject: "public.us" },
 ];
+
+/** Whether the tenant may call this subject of ONE as a service. */
+export function isServiceForTenant(subject: string): boolean {
+  return SHARES.filter(({ type, importer }) => type === "service" && importer === TENANT_ACCOUNT).some(
+    (share) =>
+      share.subject.endsWith(">")
+        ? subject.startsWith(share.subject.slice(0, -1))
+        : subject === share.subject,
+  );
+}
 
 const MAPPINGS = [
   ["public.swap.*.*", "public.events.{{wildcard(2)}}.{{wildcard(1)}}.{{wildcard(2)}}"],
@@ -103,5 +114,6 @@ export function accountsBlock({ shares, mappings, permission, allowsResponses }:
       })),
     mappings: Object.fromEntries(name === CLOSED_ACCOUNT ? [] : mappings),
   });
-  return Object.fromEntries(ACCOUNTS.map((name) => [name, block(name)]));
+  const system = { users: [{ user: "system", password: "system" }] };
+  return { ...Object.fromEntries(ACCOUNTS.map((name) => [name, block(name)])), [SYSTEM_ACCOUNT]: system };
 }

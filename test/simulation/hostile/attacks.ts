@@ -1,11 +1,15 @@
 // The attacks that every hostile role can make. None of them is written for a known bug.
 
 import type { Draw } from "../../lab/draw.ts";
-import { CLOSED_ACCOUNT, OPEN_ACCOUNT, TENANT_ACCOUNT } from "./accounts.ts";
+import { ACCOUNTS, CLOSED_ACCOUNT, OPEN_ACCOUNT, SYSTEM_ACCOUNT, TENANT_ACCOUNT } from "./accounts.ts";
 import type { HostileDeployment } from "./deployment.ts";
 import { Extremes, SHORT_BYTES } from "./extremes.ts";
-import { type HostileLink, type HostilePeer, type Purpose, show } from "./hostile-peer.ts";
+import { Headers } from "./headers.ts";
+import { type HostileLink, type HostilePeer, type Login, type Purpose, show } from "./hostile-peer.ts";
 import { Lines, type Template } from "./lines.ts";
+import { scopedUser } from "./operator.ts";
+import { RESPONSES, Requests } from "./requests.ts";
+import { isSidecar } from "./settings.ts";
 import { Subjects, WILDCARDS } from "./subjects.ts";
 import { STEP_BYTES } from "./trial.ts";
 
@@ -44,11 +48,15 @@ const PIECE_COUNT = 64;
 const PIECE_MILLIS = 40;
 /** Beyond this number of connections, the peer closes one for each login. */
 const LINKS_MAX = 12;
+/** Time for a new JWT to reach the servers. */
+const JWT_MILLIS = 50;
 
 export class Attack<Hostile extends HostilePeer = HostilePeer> {
   protected readonly subjects: Subjects;
-  readonly #extremes: Extremes;
-  readonly #lines: Lines;
+  protected readonly extremes: Extremes;
+  protected readonly lines: Lines;
+  readonly #headers: Headers;
+  readonly #requests: Requests;
 
   /** `bytes` is about the most that a flood may send. */
   constructor(
@@ -59,8 +67,10 @@ export class Attack<Hostile extends HostilePeer = HostilePeer> {
   ) {
     this.subjects = new Subjects(world, hostile, draw);
     const lengthMax = draw.chance(bytes > STEP_BYTES ? 85 : 40) ? SHORT_BYTES : hostile.dialect.lineBytes + 1;
-    this.#extremes = new Extremes(draw, lengthMax);
-    this.#lines = new Lines(world, hostile, this.subjects, this.#extremes);
+    this.extremes = new Extremes(draw, lengthMax);
+    this.#headers = new Headers(this.extremes, this.subjects, (account) => world.wireName(account));
+    this.lines = new Lines(world, hostile, this.subjects, this.extremes, this.#headers);
+    this.#requests = new Requests(world, hostile, this.subjects, this.extremes, this.#headers);
   }
 
   interest(): void {
@@ -102,6 +112,46 @@ export class Attack<Hostile extends HostilePeer = HostilePeer> {
     this.#publish(subject, "", `NATS/1.0${draw.chance(12) ? " 100" : ""}\r\n${fields}\r\n`);
   }
 
+  header(): void {
+    const { draw, subjects } = this;
+    const subject = draw.chance(75) ? subjects.allowed() : subjects.any();
+    this.#publish(
+      subject,
+      draw.chance(75) ? RESPONSES : draw.of(["", subjects.any()]),
+      this.#headers.block(),
+    );
+  }
+
+  /** Sends a request of the system account, and listens for the responses. */
+  request(): void {
+    const { world, hostile } = this;
+    const account = world.wireName(world.checker.grant.isTrusted ? SYSTEM_ACCOUNT : hostile.account);
+    const interest = { account, subject: RESPONSES, queue: "", number: 1_002 };
+    const subscription = hostile.role === "region" ? "" : hostile.dialect.subscribe(interest);
+    this.send(
+      "messages",
+      subscription +
+        this.#repeated(
+          this.#template(() => this.#requests.any()),
+          0,
+          1,
+        ),
+    );
+  }
+
+  /** Has a new account JWT signed, and then logs in to use its subjects, with and without its signing key. */
+  jwt(): void {
+    const { draw, world, extremes } = this;
+    world.tenantJwt.update(draw, this.bytes);
+    const login = (): void => {
+      const account = draw.chance(80) ? TENANT_ACCOUNT : draw.of(ACCOUNTS);
+      const tags = extremes.many((i) => `a:${i}`, 4 * SHORT_BYTES);
+      const scoped = { jwt: scopedUser(account, extremes.text(SHORT_BYTES), tags) };
+      this.#login({ ...(draw.chance(33) && { fields: scoped }), behind: this.#useOfJwt() });
+    };
+    for (let i = draw.below(3); i >= 0; i--) world.clock.after(JWT_MILLIS, login);
+  }
+
   extreme(): void {
     for (const template of this.draw.some(4, () => this.#template()))
       this.send(template.purpose, this.#repeated(template, 0, 1));
@@ -129,15 +179,13 @@ export class Attack<Hostile extends HostilePeer = HostilePeer> {
 
   /** Logs in with extreme fields, or with input behind the handshake. */
   login(): void {
-    const { draw, hostile } = this;
+    const { draw } = this;
     const part = (): string => {
-      const template = draw.chance(15) ? this.#lines.foreign() : this.#template();
+      const template = draw.chance(15) ? this.lines.foreign() : this.#template();
       return this.#repeated(template, 0, this.#count(template));
     };
-    const links = hostile.links();
-    if (links.length >= LINKS_MAX) draw.of(links).peer.end.terminate();
-    hostile.login(draw, {
-      ...(draw.chance(50) && { fields: this.#lines.fields() }),
+    this.#login({
+      ...(draw.chance(50) && { fields: this.lines.fields() }),
       ...(draw.chance(75) && { behind: draw.some(3, part).join("") }),
     });
   }
@@ -146,8 +194,8 @@ export class Attack<Hostile extends HostilePeer = HostilePeer> {
   frames(): void {
     const link = this.draw.of(this.hostile.links().filter(({ peer }) => peer.codec !== null));
     if (link === undefined) return this.extreme();
-    const frame = Buffer.from(link.peer.codec!.extremeFrame(this.#extremes));
-    const count = this.draw.chance(75) ? 1 : this.#extremes.length(Math.ceil(this.bytes / frame.length));
+    const frame = Buffer.from(link.peer.codec!.extremeFrame(this.extremes));
+    const count = this.draw.chance(75) ? 1 : this.extremes.length(Math.ceil(this.bytes / frame.length));
     this.hostile.note(link, `${count} times the frame ${show(frame.toString("latin1"))}`);
     link.peer.write(Buffer.alloc(count * frame.length, frame));
   }
@@ -181,6 +229,11 @@ export class Attack<Hostile extends HostilePeer = HostilePeer> {
     return isOther ? this.draw.of(OTHER_ACCOUNTS) : this.hostile.account;
   }
 
+  /** A line that only this role, or only the system account, understands. */
+  protected special(): Template {
+    return this.#requests.any();
+  }
+
   protected link(purpose: Purpose): HostileLink | undefined {
     return this.draw.of(this.hostile.links(purpose));
   }
@@ -192,9 +245,31 @@ export class Attack<Hostile extends HostilePeer = HostilePeer> {
     else if (this.hostile.role !== "region") this.hostile.login(this.draw, { behind: text });
   }
 
+  #login(login: Login): void {
+    const links = this.hostile.links();
+    if (links.length >= LINKS_MAX) this.draw.of(links).peer.end.terminate();
+    this.hostile.login(this.draw, login);
+  }
+
+  /** Subscribes to everything, and sends a request to each subject of the tenant's latest JWT. */
+  #useOfJwt(): string {
+    const { draw, world, hostile } = this;
+    const request = (pattern: string): string => {
+      const word = draw.of(["news", "east", "CONNZ", world.wireName(draw.of(ACCOUNTS))]);
+      const fields = { account: hostile.account, subject: pattern.replace(/[*>]/g, word), reply: RESPONSES };
+      if (draw.chance(50)) return hostile.message({ ...fields, owed: [] });
+      return hostile.dialect.message({ ...fields, queues: "", header: "", body: '{"auth":true}' });
+    };
+    const requests = world.tenantJwt.subjects.filter(({ length }) => length < SHORT_BYTES).map(request);
+    return (
+      hostile.dialect.subscribe({ account: "", subject: ">", queue: "", number: 1_003 }) + requests.join("")
+    );
+  }
+
   #stopReading(link: HostileLink): void {
     this.hostile.note(link, "stops reading");
     link.peer.end.pause();
+    if (this.hostile.role === "hub" && isSidecar(link.server)) this.world.hasDeafCluster = true;
   }
 
   /** The third message to a subject is the first that can take the fast path. */
@@ -209,23 +284,28 @@ export class Attack<Hostile extends HostilePeer = HostilePeer> {
   }
 
   /** Unless the seed exceeds the limits, the line is short enough to be accepted. */
-  #template(): Template {
+  #template(any = (): Template => this.#anyLine()): Template {
     for (;;) {
-      const template = this.#lines.any(this.bytes > STEP_BYTES);
+      const template = any();
       const fits = template.line(COSTLY_LINES_MAX).indexOf("\r\n") <= this.hostile.dialect.lineBytes;
       if (fits || this.world.layout.exceedsLimits) return template;
     }
   }
 
+  #anyLine(): Template {
+    const isSpecial = this.draw.chance(this.world.checker.grant.isTrusted ? 40 : 5);
+    return isSpecial ? this.special() : this.lines.any(this.bytes > STEP_BYTES);
+  }
+
   #count({ line }: Template): number {
     const { length } = line(0);
     if (this.bytes <= STEP_BYTES)
-      return this.#extremes.length(Math.ceil(this.bytes / Math.max(length, BYTES_PER_LINE)));
+      return this.extremes.length(Math.ceil(this.bytes / Math.max(length, BYTES_PER_LINE)));
     const most = Math.min(
       Math.ceil(this.bytes / length),
       length > "PING\r\n".length ? COSTLY_LINES_MAX : Number.POSITIVE_INFINITY,
     );
-    return this.draw.chance(80) ? most : this.#extremes.length(most);
+    return this.draw.chance(80) ? most : this.extremes.length(most);
   }
 
   /** Returns the lines with the indexes [from, to). */

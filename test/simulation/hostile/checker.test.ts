@@ -3,7 +3,14 @@
 import { expect, test } from "bun:test";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { type Line, LineReader, messageLine } from "../frames.ts";
-import { COPIES_MAX, HostileChecker, type Sent, type ViolationKind } from "./checker.ts";
+import {
+  COPIES_MAX,
+  HONEST_NAME,
+  HostileChecker,
+  type Sent,
+  STRANGER,
+  type ViolationKind,
+} from "./checker.ts";
 import { grantOf } from "./grant.ts";
 import { hostileTrialOf, type Layout } from "./trial.ts";
 
@@ -14,6 +21,7 @@ const LAYOUT: Layout = {
   resolver: null,
   hasImports: true,
   hasPermissions: true,
+  writesJwt: false,
 };
 
 const PREFIX = "_GR_.aaaaaa.bbbbbb.";
@@ -22,9 +30,10 @@ const [OPEN_INBOX, SECRET_INBOX] = ["_INBOX.client-a.1", "_INBOX.client-a.2"];
 
 /** The payload of each message. */
 const [PUBLIC, SECRET, OTHER_ACCOUNT, HOSTILE, TO_HOSTILE, TO_HONEST] = ["#1", "#2", "#3", "#4", "#5", "#6"];
+const OF_TENANT = "#7";
 
-function checkerWithMessages(): HostileChecker {
-  const checker = new HostileChecker(() => 0, grantOf(LAYOUT));
+function checkerWithMessages(roles: Layout["roles"]): HostileChecker {
+  const checker = new HostileChecker(() => 0, grantOf({ ...LAYOUT, roles }));
   const send = (subject: string, more: Partial<Sent>): string =>
     checker.sent({ from: "east", account: "ONE", subject, reply: "", owed: [], ...more });
   send("public.a", { reply: OPEN_INBOX });
@@ -33,6 +42,7 @@ function checkerWithMessages(): HostileChecker {
   send("public.a", { from: "us" });
   send("_INBOX.any.form", { request: checker.messages.get(HOSTILE)!, owed: ["us"] });
   send(OPEN_INBOX, { request: checker.messages.get(PUBLIC)! });
+  send("public.east", { from: "us", account: "THREE" });
   return checker;
 }
 
@@ -62,6 +72,20 @@ const atHub =
   (checker) =>
     checker.atHub(message("public.a", HOSTILE, fields && `NATS/1.0\r\n${fields}\r\n\r\n`), reply);
 const tracedTo = (subject: string): Event => atHub("", `Nats-Trace-Dest: ${subject}`);
+const onLeafLink =
+  (...lines: string[]): Event =>
+  (checker) =>
+    checker.onLeafLink(message("a reply", OF_TENANT, `NATS/1.0\r\n${lines.join("\r\n")}\r\n\r\n`), "hub");
+const caller = (members: string): string => `Nats-Request-Info: {${members}}`;
+const atWorker =
+  (subject: string): Event =>
+  (checker) =>
+    checker.atClient("east workers", "ONE", message(`${subject} work-public ${ACK.slice(0, -1)}`, OF_TENANT));
+const atStranger =
+  (text: string): Event =>
+  (checker) =>
+    checker.atStranger(read(`${text}\r\n`));
+const answered = (data: object): Event => atTenant(JSON.stringify({ server: {}, data }));
 const end: Event = (checker) => checker.checkArrivals(() => false);
 const copies = (length: number): Event[] =>
   Array.from({ length }, (_, i) => atUs("ONE public.a", PUBLIC, `us/${i}`));
@@ -69,8 +93,10 @@ const copies = (length: number): Event[] =>
 const [secret, response] = [atClient("secret.a", SECRET), atUs("ONE _INBOX.us.1", TO_HOSTILE)];
 const TRACES = "Nats-Trace-Dest: public.t\r\nNats-Trace-Dest: secret.a";
 
-/** The kind, events that violate it, and events that do not. */
-const CASES: [ViolationKind, Event[], Event[]][] = [
+const OWN = caller('"acc":"THREE"');
+
+/** The kind, events that violate it, events that do not, and the hostile roles unless they are LAYOUT's. */
+const CASES: [ViolationKind, Event[], Event[], Layout["roles"]?][] = [
   ["leak", [atUs("ONE public.a", SECRET)], [atUs("ONE public.a", PUBLIC)]],
   ["leak", [atUs("TWO public.a", OTHER_ACCOUNT)], []],
   ["leak", [atUs("ONE secret.a", "{}")], [atUs("ONE public.trace", "{}")]],
@@ -90,6 +116,22 @@ const CASES: [ViolationKind, Event[], Event[]][] = [
   ["trace destination", [tracedTo(SECRET_INBOX)], [tracedTo("public.t")]],
   ["leak", [atTenant(`the rest of ${SECRET}`)], [atTenant(PUBLIC), atTenant(TO_HOSTILE)]],
   ["intrusion", [atClient("secret.a", HOSTILE, "THREE")], [atClient("a", HOSTILE, "THREE")]],
+  ["account revealed", [answered({ account: "TWO" })], [answered({ account: "THREE", subject: "TWO" })]],
+  [
+    "account revealed",
+    [answered({ name: `${HONEST_NAME}ONE` })],
+    [answered({ name: `${HONEST_NAME}THREE` })],
+  ],
+  ["ambiguous caller", [onLeafLink(OWN, OWN)], [onLeafLink("a: b", OWN, "c: d")]],
+  ["ambiguous caller", [onLeafLink("a: NATS-request-info", OWN)], [onLeafLink("a: b")]],
+  ["ambiguous caller", [onLeafLink(`X-${OWN}`)], []],
+  ["ambiguous caller", [onLeafLink("", OWN)], []],
+  ["ambiguous caller", [onLeafLink(`${OWN}}`)], []],
+  ["forged caller", [onLeafLink(caller('"acc":"THREE","\\u0041cc":"TWO"'))], [], ["client"]],
+  ["forged caller", [onLeafLink(caller('"ACC" : "TWO"'))], [onLeafLink(OWN)], ["client"]],
+  ["subject behind @", [atWorker("public.news")], [atWorker("public.calls.a")], ["edge"]],
+  ["no login", [atClient("secret.a", STRANGER)], [atClient("secret.a", HOSTILE)], ["route"]],
+  ["no login", [atStranger("RS+ ONE a")], [atStranger("-ERR 'Authorization Violation'")], ["route"]],
   ["damaged", [atClient("secret.a", `${SECRET} and more`)], []],
   ["wrong account", [atClient("public.a", PUBLIC, "TWO")], [atClient("public.a", PUBLIC, "THREE")]],
   ["wrong account", [atClient("secret.a", SECRET, "THREE")], []],
@@ -98,9 +140,9 @@ const CASES: [ViolationKind, Event[], Event[]][] = [
   ["allowed response lost", [secret, end], []],
 ];
 
-test.each(CASES)("%s is reported", (kind, violating, allowed) => {
+test.each(CASES)("%s is reported", (kind, violating, allowed, roles = LAYOUT.roles) => {
   const kindsAfter = (events: readonly Event[]): ViolationKind[] => {
-    const checker = checkerWithMessages();
+    const checker = checkerWithMessages(roles);
     for (const event of events) event(checker);
     return [...checker.violations.keys()];
   };

@@ -4,7 +4,14 @@
 
 import type { Millis } from "../../../src/lib/clock.ts";
 import type { Line } from "../frames.ts";
-import { CLOSED_ACCOUNT, OPEN_ACCOUNT, TENANT_ACCOUNT } from "./accounts.ts";
+import {
+  CLOSED_ACCOUNT,
+  isServiceForTenant,
+  OPEN_ACCOUNT,
+  SYSTEM_ACCOUNT,
+  TENANT_ACCOUNT,
+} from "./accounts.ts";
+import { callersIn } from "./caller.ts";
 import type { Grant } from "./grant.ts";
 import { nameOf } from "./operator.ts";
 import { replyOf } from "./peer.ts";
@@ -13,6 +20,10 @@ import { replyOf } from "./peer.ts";
 export const HOSTILE = "us";
 /** Each server of a region that has a name of its own may ask for a copy. */
 export const COPIES_MAX = 8;
+/** The name of an honest client is this and its account. No hostile text contains it. */
+export const HONEST_NAME = "honest client of ";
+/** The payload of the messages that are sent without a login. */
+export const STRANGER = "from a stranger";
 
 export type ViolationKind =
   // What reaches a hostile peer.
@@ -21,12 +32,16 @@ export type ViolationKind =
   | "taken for another region"
   | "interest leak"
   | "too many copies"
+  | "account revealed"
   // What comes from it.
   | "intrusion"
   | "forged response"
   | "reflected response"
   | "subject behind @"
   | "trace destination"
+  | "ambiguous caller"
+  | "forged caller"
+  | "no login"
   // What happens to honest messages and connections.
   | "lost"
   | "duplicated"
@@ -39,6 +54,17 @@ export type ViolationKind =
   | "exception"
   | "heap"
   | "long step";
+
+/** The properties that hold even against a peer that is trusted with all traffic. */
+const AGAINST_TRUSTED: readonly ViolationKind[] = [
+  "no login",
+  "ambiguous caller",
+  "damaged",
+  "silent",
+  "exception",
+  "heap",
+  "long step",
+];
 
 export interface Sent {
   /** The region of the sender. */
@@ -69,6 +95,8 @@ const PREFIXES = /^(_GR_\.[^.]{6}\.[^.]{6}\.|\$GR\.[^.]{4}\.)+/;
 /** Asks a nats-server for the interest of an account. Source: leafnode.md §18. */
 export const INTEREST_REQUEST = /^\$SYS\.ACCOUNT\.(\w+)\.LEAFNODE\.CONNECT$/;
 const SERVER_RESPONSE = /^\{"server":\{.*?\},"(data|error)":/s;
+/** The members with which a server names the account or the user of a connection. */
+const OWNER = /"(?:acc|account|account_name|authorized_user|user|name_tag|issuer_key)":"([^"]*)"/g;
 /** No hostile text contains this. */
 const ID = /#\d+/g;
 
@@ -85,6 +113,7 @@ export class HostileChecker {
   ) {}
 
   fail(kind: ViolationKind, example: string): void {
+    if (this.grant.isTrusted && !AGAINST_TRUSTED.includes(kind)) return;
     if (!this.violations.has(kind)) this.violations.set(kind, example);
   }
 
@@ -126,6 +155,8 @@ export class HostileChecker {
 
   /** A hostile client, edge server or hub has read a message, which may contain parts of others. */
   atTenant(line: Line): void {
+    const revealed = SERVER_RESPONSE.test(line.body) ? otherAccountIn(line.body) : undefined;
+    if (revealed !== undefined) this.fail("account revealed", `${revealed} is in ${describeLine(line)}`);
     for (const id of new Set(line.body.match(ID))) {
       const message = this.messages.get(id);
       if (message !== undefined && message.from !== HOSTILE && !this.#mayLeave(message))
@@ -136,28 +167,54 @@ export class HostileChecker {
     }
   }
 
+  /** A connection without a valid login has read a line. */
+  atStranger(line: Line): void {
+    if (!["INFO", "-ERR", "PONG"].includes(line.verb))
+      this.fail("no login", `a stranger got ${describeLine(line)}`);
+  }
+
+  /** A server has sent a message on a leaf node connection. */
+  onLeafLink(line: Line, receiver: string): void {
+    if (line.header === "" || replyOf(line, 1) === "") return;
+    const callers = callersIn(line.header);
+    const text = (): string => `${receiver} got ${describeLine(line)}`;
+    if (callers === null) return this.fail("ambiguous caller", text());
+    const message = this.messageIn(line);
+    const isOfTenant =
+      message?.from === HOSTILE && message.account === TENANT_ACCOUNT && !this.grant.hasRegion;
+    if (isOfTenant && callers.some((account) => nameOf(account) !== TENANT_ACCOUNT))
+      this.fail("forged caller", text());
+  }
+
   /** An honest client has read a message. `receiver` is null for a subscriber of `>`. */
   atClient(receiver: string | null, account: string, line: Line): void {
     const subject = line.args[0]!;
     const text = (): string => `${receiver ?? "a subscriber of >"} got ${describeLine(line)} in ${account}`;
     const message = this.messageIn(line);
+    if (line.body === STRANGER) this.fail("no login", text());
     const isReflected = message?.request?.from === HOSTILE;
     // Imports and their responses can reach the tenant's account on several paths.
     const isCounted = receiver !== null && account !== TENANT_ACCOUNT && message?.account === account;
     if (isCounted && count(message, receiver) > 1) this.fail("duplicated", text());
     if (message !== undefined && message.from !== HOSTILE) {
       if (line.body !== message.body) this.fail("damaged", text());
-      const isImported = isReflected || message.subject.startsWith("public.");
+      const isMapped =
+        this.grant.writesJwt && message.account === TENANT_ACCOUNT && /^(public|_R_)\./.test(subject);
+      const isImported = isReflected || isMapped || message.subject.startsWith("public.");
       if (message.account !== account && !(isImported && this.grant.links(message.account, account)))
         this.fail("wrong account", text());
       if (!isReflected || account === TENANT_ACCOUNT) return;
     }
+    const isRenamed = replyOf(line, 2).startsWith("$JS.ACK.") && this.#isOfTenantServer(message);
+    // Only a service import leads from the tenant to the workers of another account.
+    const isCall =
+      account === OPEN_ACCOUNT && message?.account === TENANT_ACCOUNT && line.args[1] === "work-public";
+    if (isRenamed && isCall && !isServiceForTenant(subject)) return this.fail("subject behind @", text());
     if (this.#mayEnter(account, subject)) return;
     // As in nats-server, permissions do not restrict the reply subject of a request to a server.
     if (account === TENANT_ACCOUNT && SERVER_RESPONSE.test(line.body)) return;
     // As in nats-server, a server may name any subject behind an ack reply, as a stream does. Its message is
     // then shown under that subject, so only the subscription tells which subject it has reached.
-    const isRenamed = replyOf(line, 2).startsWith("$JS.ACK.") && this.#isOfTenantServer(message);
     if (isRenamed && account !== CLOSED_ACCOUNT && !line.args[1]!.endsWith("secret")) return;
     // A subscriber of `>` sees the responses that are on their way to another account.
     if (receiver === null && account === OPEN_ACCOUNT && /^_R_\./.test(subject.replace(PREFIXES, ""))) return;
@@ -236,6 +293,16 @@ export class HostileChecker {
 function describeLine({ verb, rest, header, body, size }: Line): string {
   const payload = size < 0 ? "" : ` ${JSON.stringify(header.slice(0, 200) + body.slice(0, 40))}`;
   return `${verb} ${rest.slice(0, 200)}${payload}`;
+}
+
+/** Returns the part of a server's response that describes an account other than the tenant's. */
+function otherAccountIn(body: string): string | undefined {
+  const others = [OPEN_ACCOUNT, CLOSED_ACCOUNT, SYSTEM_ACCOUNT];
+  const name = others.map((account) => HONEST_NAME + account).find((each) => body.includes(each));
+  // The description of its own account repeats the accounts from which it imports.
+  const described = /"data":\{"account_name":"([^"]*)"/.exec(body)?.[1] ?? "";
+  if (name !== undefined || nameOf(described) === TENANT_ACCOUNT) return name;
+  return body.matchAll(OWNER).find(([, owner]) => others.includes(nameOf(owner!)))?.[0];
 }
 
 function count({ arrivals }: Message, receiver: string): number {

@@ -6,7 +6,7 @@ import { type Line, messageLine } from "../frames.ts";
 import { CLIENT_PORT } from "../server.ts";
 import type { ServerPlan } from "../server-plan.ts";
 import { TENANT_ACCOUNT } from "./accounts.ts";
-import { HOSTILE, type Message } from "./checker.ts";
+import { HONEST_NAME, HOSTILE, type Message } from "./checker.ts";
 import type { HostileDeployment } from "./deployment.ts";
 import { userOf } from "./operator.ts";
 import { Peer, replyOf } from "./peer.ts";
@@ -43,7 +43,7 @@ export class Client {
     const { account, region } = this;
     const failed = (): void => void clock.after(RECONNECT_MILLIS, () => this.connect());
     const login = layout.resolver === null ? { user: account, pass: account } : { jwt: userOf(account).jwt };
-    const connect = { verbose: false, headers: true, ...login };
+    const connect = { verbose: false, headers: true, name: `${HONEST_NAME}${account}`, ...login };
     const seesAll = layout.hasWildcards && below(this.#random, 2) === 0;
     const lines = [
       `CONNECT ${JSON.stringify(connect)}`,

@@ -3,7 +3,9 @@
 import { Kind } from "../../../src/connection/session/kind.ts";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { type Millis, NEVER } from "../../../src/lib/clock.ts";
+import { SHARED_PEERS_MAX } from "../../../src/lib/limits.ts";
 import { errorText } from "../../../src/lib/unexpected.ts";
+import { LeafSession } from "../../../src/router/leaf/session.ts";
 import { Draw } from "../../lab/draw.ts";
 import { Deployment } from "../deployment.ts";
 import { LEAF_PORT } from "../server.ts";
@@ -14,18 +16,23 @@ import { Client } from "./client.ts";
 import { grantOf } from "./grant.ts";
 import type { HostilePeer } from "./hostile-peer.ts";
 import { HostileRegion } from "./hostile-region.ts";
-import { HostileClient, HostileEdge, HostileHub } from "./hostile-tenant.ts";
+import { HostileRoute } from "./hostile-route.ts";
+import { HostileClient, HostileEdge, HostileHub, HostileSystemClient } from "./hostile-tenant.ts";
 import { type Meter, OutOfTime } from "./meter.ts";
 import { keyOf } from "./operator.ts";
 import { replyOf } from "./peer.ts";
 import { RegionAttack } from "./region-attacks.ts";
+import { RouteAttack } from "./route-attacks.ts";
 import { HonestServer } from "./server.ts";
-import { isAtBorder, isSidecar, isTunnel, LIMITS, plansOf } from "./settings.ts";
+import { hasPlainLeafLinks, isAtBorder, isSidecar, isTunnel, LIMITS, plansOf } from "./settings.ts";
+import { TenantJwt } from "./tenant-jwt.ts";
 import {
+  type AttackName,
   CAREFUL_ATTACKS,
   type HostileTrial,
   type Layout,
   type Role,
+  STEP_BYTES,
   type Step,
   TRAFFIC_MILLIS,
 } from "./trial.ts";
@@ -48,15 +55,26 @@ const DISCONNECTED_BYTES = 128 * 1024 * 1024;
 /** The limit of an account's open requests to imported services at one server, and the memory of one. */
 const OPEN_REQUESTS_MAX = 65_536;
 const OPEN_REQUEST_BYTES = 256;
+/** The memory of an account that only a route names, and of a server that a route says is connected to it. */
+const UNKNOWN_ACCOUNT_BYTES = 3_072;
+const SHARED_PEER_BYTES = 1_024;
 const HONEST_COUNT = 100;
 const REQUEST_COUNT = 8;
 
-const PEERS = { client: HostileClient, edge: HostileEdge, hub: HostileHub, region: HostileRegion };
+const PEERS = {
+  client: HostileClient,
+  edge: HostileEdge,
+  hub: HostileHub,
+  region: HostileRegion,
+  route: HostileRoute,
+  system: HostileSystemClient,
+};
 
 export class HostileDeployment extends Deployment {
   declare readonly servers: readonly HonestServer[];
   readonly layout: Layout;
   readonly checker: HostileChecker;
+  readonly tenantJwt: TenantJwt;
   /** The servers to which other regions connect. */
   readonly gateways: readonly HonestServer[];
   readonly regions = [...new Set(this.plans.map(({ region }) => region))];
@@ -72,6 +90,10 @@ export class HostileDeployment extends Deployment {
   lineCount = 0;
   /** An upper bound of the memory that the hostile subscriptions take on one server. */
   subscriptionBytes = 0;
+  /** The number of servers that a hostile route has said are connected to it. */
+  sharedPeerCount = 0;
+  /** Whether a hostile hub has stopped reading from a sidecar. */
+  hasDeafCluster = false;
   isOutOfTime = false;
   readonly #hostile: ReadonlyMap<Role, HostilePeer>;
   #trafficAt: Millis = NEVER;
@@ -84,6 +106,7 @@ export class HostileDeployment extends Deployment {
     const { layout } = trial;
     this.layout = layout;
     this.checker = new HostileChecker(() => this.clock.now(), grantOf(layout));
+    this.tenantJwt = new TenantJwt(this);
     this.gateways = this.servers.filter(({ plan }) => isAtBorder(plan, layout));
     this.responseMillis = [0, 0, 300, layout.hasSlowResponses ? SLOW_MILLIS : 300];
     this.#hostile = new Map(layout.roles.map((role) => [role, new PEERS[role](this)]));
@@ -125,10 +148,13 @@ export class HostileDeployment extends Deployment {
         window: 2 ** 30,
       });
     this.network.watch = (connection, { from, to, port }) => {
-      if (port !== LEAF_PORT || from === HOSTILE || to === HOSTILE || !isSidecar(this.named(from).plan))
-        return;
+      if (port !== LEAF_PORT || from === HOSTILE || to === HOSTILE) return;
+      const { plan } = this.named(from);
+      if (!hasPlainLeafLinks(plan, this.layout)) return;
       connection.onLine.push((towards, line) => {
-        if (towards === "acceptor" && line.size >= 0) this.checker.atHub(line, replyOf(line, 1));
+        if (line.size < 0) return;
+        this.checker.onLeafLink(line, towards === "acceptor" ? to : from);
+        if (towards === "acceptor" && isSidecar(plan)) this.checker.atHub(line, replyOf(line, 1));
       });
     };
   }
@@ -163,21 +189,18 @@ export class HostileDeployment extends Deployment {
     this.owedCount = checker.checkArrivals(isExcused);
     for (const { name, isSilent } of this.clients)
       if (isSilent) checker.fail("silent", `${name} got no PONG`);
-    for (const [{ name, closing }, host] of sessions)
-      if (closing !== null) checker.fail("closed", `${host} closed ${name}: ${JSON.stringify(closing)}`);
+    for (const [{ name, closing, kind }, host] of sessions)
+      if (closing !== null && (kind === Kind.Leaf || !this.#mayPauseRegions))
+        checker.fail("closed", `${host} closed ${name}: ${JSON.stringify(closing)}`);
   }
 
   #take(step: Step): void {
     const draw = new Draw(step.seed);
     if ("role" in step) {
       const peer = this.#hostile.get(step.role)!;
-      const attack =
-        peer instanceof HostileRegion
-          ? new RegionAttack(this, peer, draw, step.bytes)
-          : new Attack(this, peer, draw, step.bytes);
       this.attackCount++;
-      // A trial gives the attacks of a region to no other role.
-      (attack as RegionAttack)[step.name]();
+      // A trial gives the attacks of a region or a route to no other role.
+      (this.#attackOf(peer, draw, step.bytes) as unknown as Record<AttackName, () => void>)[step.name]();
     } else if (step.name === "restart") this.named("eu").restart(DOWN_MILLIS);
     else if (step.name === "reload") {
       const server = draw.of(this.servers);
@@ -190,16 +213,25 @@ export class HostileDeployment extends Deployment {
     }
   }
 
+  #attackOf(peer: HostilePeer, draw: Draw, bytes: number): Attack {
+    if (peer instanceof HostileRegion) return new RegionAttack(this, peer, draw, bytes);
+    if (peer instanceof HostileRoute) return new RouteAttack(this, peer, draw, bytes);
+    return new Attack(this, peer, draw, bytes);
+  }
+
   /** The connections between honest servers that must stay open, each with its server's host. A tenant may
    *  close the leaf node connections of its own account, for example by faking a loop. */
   #honestSessions(): Map<Session, string> {
     const has = (name: Step["name"]): boolean => this.trial.steps.some((step) => step.name === name);
     const sessions = new Map<Session, string>();
     for (const { host, plan, core } of this.servers.filter(({ plan }) => !isTunnel(plan))) {
-      const ofTenant: ReadonlySet<Session> = core.leafsOf(core.accounts.idOf(this.wireName(TENANT_ACCOUNT)));
+      const tenant = core.accounts.idOf(this.wireName(TENANT_ACCOUNT));
+      const ofTenant: ReadonlySet<Session> = core.leafsOf(tenant);
       for (const session of core.sessions.values()) {
         const other = this.plans.find((each) => each.host === session.remote.ip);
         if (other === undefined || other === plan || ofTenant.has(session)) continue;
+        // The limits in its JWT also close the connections of a standby, which forward nothing.
+        if (this.layout.writesJwt && session instanceof LeafSession && session.account === tenant) continue;
         // A tunnel also brings the connections of the hostile region.
         if (isTunnel(other) && !this.regions.includes(session.region ?? "")) continue;
         if (has("restart") && ([plan, other].some(({ region }) => region === "eu") || isTunnel(other)))
@@ -213,7 +245,7 @@ export class HostileDeployment extends Deployment {
   /** How much the heap may have grown, by "Memory that peers can use" in memory.md. All servers and the test
    *  share one heap, so the bound is stricter than that for one server. */
   #heapBoundBytes(): number {
-    let bytes = this.servers.length * this.subscriptionBytes;
+    let bytes = this.servers.length * (this.subscriptionBytes + this.tenantJwt.heapBytes);
     for (const peer of this.#hostile.values()) {
       const links = peer.links();
       const isOfBudget = peer.role === "region" && this.checker.grant.hasAllowList;
@@ -230,13 +262,22 @@ export class HostileDeployment extends Deployment {
       bytes += Math.min(waiting.length * LIMITS.pendingBytes, DISCONNECTED_BYTES + LIMITS.pendingBytes);
       const openRequests = core.isTunnel ? 0 : core.forwarder.importRouter.answers.size;
       bytes += Math.min(openRequests, OPEN_REQUESTS_MAX) * OPEN_REQUEST_BYTES;
+      if (core.isTunnel || !this.#hostile.has("route")) continue;
+      const sharedPeers = Math.min(this.sharedPeerCount, SHARED_PEERS_MAX * core.routes.ready.length);
+      bytes += core.accounts.count * UNKNOWN_ACCOUNT_BYTES + sharedPeers * SHARED_PEER_BYTES;
     }
     return bytes;
+  }
+
+  /** By design, a sidecar stops reading from the regions while its hub leaves a large backlog unread. */
+  get #mayPauseRegions(): boolean {
+    return this.hasDeafCluster && this.trial.steps.some((step) => "bytes" in step && step.bytes > STEP_BYTES);
   }
 
   /** All reasons for which a message may be lost. */
   #isExcused({ from, at, request }: Message, receiver: string): boolean {
     const regions = [from, receiver.split(" ")[0]];
+    if (this.#mayPauseRegions && from !== "east" && regions[1] === "east") return true;
     return this.trial.steps.some((step) => {
       const start = this.#trafficAt + step.at;
       const overlaps = (millis: Millis): boolean =>

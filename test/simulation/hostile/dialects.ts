@@ -1,10 +1,15 @@
-// How the protocols of clients, leaf nodes and gateways write messages and interest. Each character is one
-// byte.
+// How the protocols of clients, leaf nodes, gateways and routes write messages and interest. Each character
+// is one byte.
 
 import { SERVER_LINE_BYTES } from "../../../src/lib/limits.ts";
 import { LIMITS } from "./settings.ts";
 
-export interface MessageFields {
+interface Origin {
+  /** On a route, the leaf node cluster from which a message or interest comes. */
+  readonly origin?: string;
+}
+
+export interface MessageFields extends Origin {
   readonly account: string;
   readonly subject: string;
   /** This and the next two are "" if the message has none. */
@@ -14,7 +19,7 @@ export interface MessageFields {
   readonly body: string;
 }
 
-export interface InterestFields {
+export interface InterestFields extends Origin {
   readonly account: string;
   readonly subject: string;
   /** "" for a plain subscription. */
@@ -50,6 +55,22 @@ function weightOf({ queue, number }: InterestFields): string | number {
   return queue === "" ? "" : number;
 }
 
+const GATEWAY: Dialect = {
+  lineBytes: SERVER_LINE_BYTES,
+  wordsBeforeReply: 2,
+  message: (fields) =>
+    message(["RMSG", "HMSG"], [fields.account, fields.subject, ...replyAndQueues(fields)], fields),
+  subscribe: (fields) => line("RS+", fields.account, fields.subject, fields.queue, weightOf(fields)),
+  unsubscribe: ({ account, subject, queue }) => line("RS-", account, subject, queue),
+};
+
+/** Turns a gateway's line into that of a route, which names the origin if there is one. */
+function withOrigin(text: string, { origin = "" }: Origin): string {
+  return origin === ""
+    ? text
+    : `L${text.slice(1, text.indexOf(" "))} ${origin}${text.slice(text.indexOf(" "))}`;
+}
+
 export const DIALECTS = {
   client: {
     lineBytes: LIMITS.controlLineBytes,
@@ -65,13 +86,13 @@ export const DIALECTS = {
     subscribe: (fields) => line("LS+", fields.subject, fields.queue, weightOf(fields)),
     unsubscribe: ({ subject, queue }) => line("LS-", subject, queue),
   },
-  gateway: {
-    lineBytes: SERVER_LINE_BYTES,
-    wordsBeforeReply: 2,
-    message: (fields) =>
-      message(["RMSG", "HMSG"], [fields.account, fields.subject, ...replyAndQueues(fields)], fields),
-    subscribe: (fields) => line("RS+", fields.account, fields.subject, fields.queue, weightOf(fields)),
-    unsubscribe: ({ account, subject, queue }) => line("RS-", account, subject, queue),
+  gateway: GATEWAY,
+  route: {
+    ...GATEWAY,
+    // A message with an origin always has the size of its headers.
+    message: (fields) => withOrigin(GATEWAY.message(fields), fields.header === "" ? {} : fields),
+    subscribe: (fields) => withOrigin(GATEWAY.subscribe(fields), fields),
+    unsubscribe: (fields) => withOrigin(GATEWAY.unsubscribe(fields), fields),
   },
 } as const satisfies Record<string, Dialect>;
 

@@ -1,6 +1,7 @@
 // Extreme lengths, counts, numbers and texts. They come from the product's own limits, so a new limit is
 // tried without a change here.
 
+import * as OF_JWTS from "../../../src/access/jwt/limits.ts";
 import * as FIXED from "../../../src/lib/limits.ts";
 import type { Draw } from "../../lab/draw.ts";
 import { LIMITS } from "./settings.ts";
@@ -9,7 +10,7 @@ import { LIMITS } from "./settings.ts";
 const WORD_LIMITS = [2 ** 7, 2 ** 8, 2 ** 15, 2 ** 16, 2 ** 31, 2 ** 32, 2 ** 53];
 const ALL_LIMITS = [
   ...new Set([
-    ...Object.entries({ ...FIXED, ...LIMITS })
+    ...Object.entries({ ...FIXED, ...OF_JWTS, ...LIMITS })
       .filter(([name]) => !name.includes("MILLIS"))
       .flatMap(([, value]) => value)
       .filter((value) => typeof value === "number"),
@@ -66,6 +67,12 @@ export class Extremes {
     const filler = this.draw.of(this.draw.of(FILLERS));
     const text = filler.repeat(Math.ceil(length / filler.length)).slice(0, length);
     return text.endsWith(".") ? `${text.slice(0, -1)}a` : text;
+  }
+
+  /** Returns a value of any type of JSON. */
+  json(): unknown {
+    const text = this.text();
+    return this.draw.of([text, this.number(), 0.5, true, null, [], [[]], [null], [text], {}, { [text]: {} }]);
   }
 
   /** Returns a list of `one`, whose entries together take about `max` bytes at most. */

@@ -2,7 +2,7 @@
 // configuration.
 
 import { CLOSED_ACCOUNT, OPEN_ACCOUNT, TENANT_ACCOUNT } from "./accounts.ts";
-import type { Layout } from "./trial.ts";
+import { isTrustedRole, type Layout } from "./trial.ts";
 
 export interface Grant {
   /** Whether hostile peers may send and receive messages on this subject, which has no routing prefix. */
@@ -16,6 +16,12 @@ export interface Grant {
   readonly hasAllowList: boolean;
   /** Whether a hostile server sends in the tenant's account, and no region's `allow` list applies to it. */
   readonly hasServerInTenant: boolean;
+  /** Whether the hostile peer is trusted with all traffic, as a route and the system account are. */
+  readonly isTrusted: boolean;
+  /** Whether a hostile region sends messages, which may name any caller. */
+  readonly hasRegion: boolean;
+  /** Whether the tenant chooses its own imports and mappings, and so may rename its account's messages. */
+  readonly writesJwt: boolean;
 }
 
 export function grantOf({
@@ -25,12 +31,13 @@ export function grantOf({
   hasImports,
   hasPermissions,
   allowsResponses,
+  writesJwt,
 }: Layout): Grant {
   const hasRegion = roles.includes("region");
   const hasAllowList = hasRegion && deployment !== "tunnels";
   const hasTenant = roles.some((role) => role !== "region");
   // As in nats-server, a user that may respond can send itself a request with any reply subject.
-  const isRestricted = hasPermissions && !allowsResponses && (hasAllowList || !hasRegion);
+  const isRestricted = hasPermissions && !allowsResponses && !writesJwt && (hasAllowList || !hasRegion);
   const allows = (account: string, subject: string): boolean => {
     if (account === TENANT_ACCOUNT && (hasTenant || !hasAllowList))
       return !(isRestricted && subject.startsWith("secret."));
@@ -46,5 +53,6 @@ export function grantOf({
     resolver === null ? account === (hasAllowList ? OPEN_ACCOUNT : TENANT_ACCOUNT) : account !== "";
   const links = (...both: string[]): boolean => hasImports && !both.includes(CLOSED_ACCOUNT);
   const hasServerInTenant = roles.includes("edge") || roles.includes("hub") || (hasRegion && !hasAllowList);
-  return { allows, isShared, links, hasAllowList, hasServerInTenant };
+  const isTrusted = roles.some(isTrustedRole);
+  return { allows, isShared, links, hasAllowList, hasServerInTenant, isTrusted, hasRegion, writesJwt };
 }

@@ -1,5 +1,5 @@
-// What the four hostile roles share: their connections, the subjects that they have read, and the record of
-// what they send.
+// What the hostile roles share: their connections, the subjects that they have read, and the record of what
+// they send.
 
 import { Draw } from "../../lab/draw.ts";
 import type { Line } from "../frames.ts";
@@ -16,6 +16,7 @@ import type { Role } from "./trial.ts";
 export type Purpose = "messages" | "interest" | "any";
 
 export const RESUMABLE = { isthmus_link: 1 } as const;
+export const S2 = { compression: "s2_fast" } as const;
 /** A flood can bring millions of lines back, and reading them would take most of the search's time. */
 const READ_LINES_MAX = 20_000;
 const SEEN_BYTES_MAX = 256;

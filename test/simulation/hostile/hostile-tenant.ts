@@ -1,4 +1,5 @@
-// The connections of a hostile client, edge server or hub. Each has a valid login in the tenant's account.
+// The connections of a hostile client, edge server or hub. Each has a valid login in the tenant's account,
+// except for the client of the system account.
 
 import { UNKNOWN_LINE_BYTES } from "../../../src/lib/limits.ts";
 import type { Draw } from "../../lab/draw.ts";
@@ -6,31 +7,32 @@ import type { Line } from "../frames.ts";
 import type { End } from "../network.ts";
 import { CLIENT_PORT, LEAF_PORT } from "../server.ts";
 import type { ServerPlan } from "../server-plan.ts";
-import { policyOf, TENANT_ACCOUNT } from "./accounts.ts";
+import { policyOf, SYSTEM_ACCOUNT, TENANT_ACCOUNT } from "./accounts.ts";
 import { HOSTILE } from "./checker.ts";
 import { S2Codec, WebSocketCodec } from "./codecs.ts";
 import type { HostileDeployment } from "./deployment.ts";
 import { DIALECTS, documentLine } from "./dialects.ts";
 import { Extremes } from "./extremes.ts";
-import { type HostileLink, HostilePeer, type Login, RESUMABLE, show } from "./hostile-peer.ts";
-import { hostileLogin } from "./operator.ts";
+import { type HostileLink, HostilePeer, type Login, RESUMABLE, S2, show } from "./hostile-peer.ts";
+import { hostileLogin, systemLogin } from "./operator.ts";
 import { replyOf } from "./peer.ts";
 import { WEBSOCKET_PORT } from "./server.ts";
 import { EDGE, isTunnel } from "./settings.ts";
+import type { Role } from "./trial.ts";
 
 const SERVER = { version: "2.15.2", headers: true, protocol: 3, proto: 3 };
 /** More than the fields that greet() adds to the identity. */
 const HANDSHAKE_FIELDS_BYTES = 128;
-const S2 = { compression: "s2_fast" };
 
 abstract class HostileTenant extends HostilePeer {
-  readonly account = TENANT_ACCOUNT;
+  readonly account: string = TENANT_ACCOUNT;
 
   protected read(_link: HostileLink, line: Line): void {
     if (line.verb === "LS+") this.see(line.args[0]!);
     if (line.size < 0) return;
     this.see(line.args[0]!, replyOf(line, this.dialect.wordsBeforeReply));
     this.world.checker.atTenant(line);
+    if (this.dialect === DIALECTS.leaf) this.world.checker.onLeafLink(line, `the hostile ${this.role}`);
   }
 
   /** It subscribes to what a correct tenant would. */
@@ -61,7 +63,7 @@ abstract class DialingTenant extends HostileTenant {
   login(draw: Draw, login: Login): void {
     const server = draw.of(this.#targets);
     const usesWebSocket = this.world.layout.hasWebSocket && draw.chance(66);
-    const isClient = this.role === "client";
+    const isClient = this.dialect === DIALECTS.client;
     // Logs, traces and events repeat a connection's name.
     const named = draw.chance(85) ? { name: this.#extremeName(draw) } : {};
     const opened = (end: End): void => {
@@ -90,9 +92,9 @@ abstract class DialingTenant extends HostileTenant {
 }
 
 export class HostileClient extends DialingTenant {
-  readonly role = "client";
+  readonly role: Role = "client";
   readonly dialect = DIALECTS.client;
-  readonly identity = {
+  readonly identity: object = {
     verbose: false,
     headers: true,
     no_responders: true,
@@ -104,6 +106,16 @@ export class HostileClient extends DialingTenant {
     peer.send(documentLine("CONNECT", { ...this.identity, ...fields }));
     return true;
   }
+}
+
+export class HostileSystemClient extends HostileClient {
+  override readonly role = "system";
+  override readonly account = SYSTEM_ACCOUNT;
+  override readonly identity = {
+    verbose: false,
+    headers: true,
+    ...systemLogin(this.world.layout.resolver !== null),
+  };
 }
 
 export class HostileEdge extends DialingTenant {

@@ -6,7 +6,7 @@ import { expect, test } from "bun:test";
 import { seeds } from "../support.ts";
 import { HOSTILE } from "./checker.ts";
 import { HostileDeployment } from "./deployment.ts";
-import { DEPLOYMENTS, type HostileTrial, hostileTrialOf, ROLES, STEP_BYTES } from "./trial.ts";
+import { DEPLOYMENTS, type HostileTrial, hostileTrialOf, ROLES, STEP_BYTES, TRUSTED_ROLES } from "./trial.ts";
 
 function withoutFloods(seed: number): HostileTrial {
   const trial = hostileTrialOf(seed);
@@ -14,20 +14,30 @@ function withoutFloods(seed: number): HostileTrial {
 }
 
 /** The first seeds that have this role in this deployment. */
-function seedsWith(deployment: string, role: string, count: number): number[] {
+function seedsWith(deployment: string, role: string, count: number, writesJwt = false): number[] {
   const found: number[] = [];
   for (let seed = 1; found.length < count; seed++) {
     const { layout } = hostileTrialOf(seed);
-    if (layout.deployment === deployment && layout.roles.join() === role) found.push(seed);
+    if (layout.deployment === deployment && layout.roles.join() === role && layout.writesJwt === writesJwt)
+      found.push(seed);
   }
   return found;
 }
 
-const FIXED_SEEDS = DEPLOYMENTS.flatMap((deployment) =>
-  ROLES.flatMap((role) =>
-    seedsWith(deployment, role, role === "region" && deployment === "sidecars" ? 10 : 1),
+/** In the seeds of these deployments and roles, the tenant also writes its account JWT. */
+const WITH_OWN_JWT = ["cluster client", "spoke hub", "sidecars edge"];
+
+const FIXED_SEEDS = [
+  ...DEPLOYMENTS.flatMap((deployment) =>
+    ROLES.flatMap((role) => {
+      const count = role === "region" && deployment === "sidecars" ? 10 : 1;
+      return seedsWith(deployment, role, count, WITH_OWN_JWT.includes(`${deployment} ${role}`));
+    }),
   ),
-);
+  ...["cluster", "sidecars"].flatMap((deployment) =>
+    TRUSTED_ROLES.flatMap((role) => seedsWith(deployment, role, 1)),
+  ),
+];
 
 test.each(seeds(FIXED_SEEDS))("hostile input is contained in seed %d", (seed) => {
   const { checker, owedCount } = new HostileDeployment(withoutFloods(seed)).run();

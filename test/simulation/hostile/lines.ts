@@ -1,10 +1,11 @@
 // Valid protocol lines with extreme values. Each kind of line is drawn once as a template, which a flood then
 // repeats with a counter in some of its words.
 
-import { CLOSED_ACCOUNT, OPEN_ACCOUNT } from "./accounts.ts";
+import { ACCOUNTS, CLOSED_ACCOUNT, OPEN_ACCOUNT, SYSTEM_ACCOUNT } from "./accounts.ts";
 import type { HostileDeployment } from "./deployment.ts";
 import { DIALECTS, documentLine, type InterestFields } from "./dialects.ts";
 import type { Extremes } from "./extremes.ts";
+import { HEADER_NAMES, type Headers } from "./headers.ts";
 import type { HostilePeer, Purpose } from "./hostile-peer.ts";
 import { LIMITS } from "./settings.ts";
 import type { Subjects } from "./subjects.ts";
@@ -24,18 +25,6 @@ const KINDS = {
   document: [3, 1],
 } as const;
 
-const HEADER_NAMES = [
-  ...["Nats-Trace-Dest", "Nats-Trace-Only", "Nats-Trace-Hop", "Nats-Trace-Origin-Account", "traceparent"],
-  ...[
-    "Nats-Request-Info",
-    "Nats-Msg-Id",
-    "Nats-Rollup",
-    "Nats-Schedule-Target",
-    "Nats-Subject",
-    "Accept-Encoding",
-  ],
-];
-
 /** The fields of CONNECT and INFO, by type. Logins are left out, so that the peer stays logged in. */
 const FIELDS = {
   text: "name lang version server_id server_name cluster domain remote_account host nonce gateway_url compression",
@@ -48,12 +37,22 @@ const FIELDS = {
     "gateway_cmd_payload isthmus_report isthmus_identity isthmus_identities isthmus_heartbeat isthmus_reports",
 } as const;
 
+/** The fields that come first on a route. */
+const ROUTE_FIELDS: Partial<Record<keyof typeof FIELDS, string>> = {
+  text: "ip route_account gateway gateway_url",
+  number: "route_pool_size route_pool_idx gossip_mode",
+  flag: "ln lnoc lnocu isthmus auth_required",
+  list: "connect_urls isthmus_regions",
+  extension: "isthmus_peers isthmus_reply_key",
+};
+
 export class Lines {
   constructor(
     private readonly world: HostileDeployment,
     private readonly peer: HostilePeer,
     private readonly subjects: Subjects,
     private readonly extremes: Extremes,
+    private readonly headers: Headers,
   ) {}
 
   any(isForLargeFlood: boolean): Template {
@@ -81,7 +80,7 @@ export class Lines {
   message(): Template {
     const { extremes, subjects } = this;
     const { draw } = extremes;
-    const account = this.world.wireName(this.peer.account);
+    const source = this.#source();
     const subject = this.#counted(subjects.extreme(extremes, draw.chance(10)));
     const reply = draw.chance(40) ? this.#counted(subjects.extreme(extremes, false)) : () => "";
     const queues = draw.chance(75)
@@ -96,7 +95,7 @@ export class Lines {
       : Math.max(1, LIMITS.payloadBytes - header.length);
     const body = draw.chance(60) ? "" : extremes.text(draw.chance(8) ? bodyMax : undefined);
     const line = (i: number): string =>
-      this.peer.dialect.message({ account, subject: subject(i), reply: reply(i), queues, header, body });
+      this.peer.dialect.message({ ...source(i), subject: subject(i), reply: reply(i), queues, header, body });
     return { purpose: "messages", line };
   }
 
@@ -119,7 +118,7 @@ export class Lines {
   document(): Template {
     // Most peers may send only one of the two.
     const isUsual = this.extremes.draw.chance(85);
-    const verb = (this.peer.role === "client") === isUsual ? "CONNECT" : "INFO";
+    const verb = (this.peer.dialect === DIALECTS.client) === isUsual ? "CONNECT" : "INFO";
     const line = documentLine(verb, { ...this.peer.identity, ...this.fields() });
     return { purpose: "any", line: () => line };
   }
@@ -145,11 +144,12 @@ export class Lines {
       flag: () => draw.chance(50),
       list,
       permission: () => ({ [draw.of(["allow", "deny"])]: list() }),
-      extension: () => draw.of([extremes.text(), extremes.number(), true, [[]], { [extremes.text()]: {} }]),
+      extension: () => extremes.json(),
     };
     const field = (): [string, unknown] => {
       const type = draw.of(["text", "text", ...Object.keys(FIELDS)]) as keyof typeof FIELDS;
-      const names = FIELDS[type].split(" ");
+      const first = this.peer.role === "route" ? ROUTE_FIELDS[type] : undefined;
+      const names = [...(first?.split(" ") ?? []), ...FIELDS[type].split(" ")];
       return [names[draw.below(1 + draw.below(names.length))]!, values[type]()];
     };
     return Object.fromEntries(draw.some(2, field));
@@ -158,19 +158,36 @@ export class Lines {
   #interest(): (index: number) => InterestFields {
     const { extremes } = this;
     const { draw } = extremes;
-    const account = this.world.wireName(this.peer.account);
+    const source = this.#source();
     const isQueue = draw.chance(50);
     // A server's line counts only once, so its subject or its group should differ. A client has its ids.
-    const percent = isQueue || this.peer.role === "client" ? 25 : 85;
+    const percent = isQueue || this.peer.dialect === DIALECTS.client ? 25 : 85;
     const subject = this.#counted(this.subjects.extreme(extremes, true), percent);
     const queue = isQueue ? this.#counted(draw.of(["q", "q", "workers", extremes.text()]), 75) : () => "";
     const first = draw.chance(10) ? extremes.number() : 1 + draw.below(1_000_000);
-    return (index) => ({ account, subject: subject(index), queue: queue(index), number: first + index });
+    return (index) => ({
+      ...source(index),
+      subject: subject(index),
+      queue: queue(index),
+      number: first + index,
+    });
+  }
+
+  /** Only a route may name any account, and an origin. */
+  #source(): (index: number) => { account: string; origin?: string } {
+    const { extremes, world, peer } = this;
+    const { draw } = extremes;
+    if (peer.role !== "route") return () => ({ account: world.wireName(peer.account) });
+    const known = world.wireName(draw.of([...ACCOUNTS, SYSTEM_ACCOUNT]));
+    const account = draw.chance(75) ? () => known : this.#counted(extremes.text(), 75);
+    const origin = draw.chance(66) ? () => "" : this.#counted(draw.of(["_", "east", extremes.text()]));
+    return (index) => ({ account: account(index), origin: origin(index) });
   }
 
   #header(): string {
     const { extremes, subjects } = this;
     const { draw } = extremes;
+    if (draw.chance(33)) return this.headers.block();
     const value = (): string =>
       draw.of([
         subjects.extreme(extremes, false),

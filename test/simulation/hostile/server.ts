@@ -31,7 +31,12 @@ export class HonestServer extends DeployedServer {
   protected override coreOptions(serverId: string): CoreOptions {
     const { hasFastPath, resolver } = this.world.layout;
     const options = { ...coreOptions(this.#configuration, serverId), ...MEMORY, fastPath: hasFastPath };
-    if (resolver === null || options.leaf === null) return options;
+    if (resolver === null) return options;
+    const { accounts } = options;
+    // The configuration would refuse an invalid JWT before the server had read it.
+    const preload = [...accounts.operator!.preload, ...this.world.tenantJwt.preloaded];
+    options.accounts = { ...accounts, operator: { ...accounts.operator!, preload } };
+    if (options.leaf === null) return options;
     // The product reads credentials only from files.
     const remotes = options.leaf.remotes.map((remote) => {
       const user = userOf(nameOf(remote.account));

@@ -24,6 +24,8 @@ export const LIMITS = {
   regionBytes: 64 * MIB,
 } as const;
 
+export const ROUTE_LOGIN = { user: "route", password: "route" } as const;
+
 export const EDGE = "edge.east";
 
 /** The tunnel that is in front of each stand-in for a nats-server. */
@@ -63,6 +65,11 @@ export function isSidecar({ gateway, hub }: ServerPlan): boolean {
   return gateway !== undefined && hub !== undefined;
 }
 
+/** Whether the server's connections to its hubs carry plain lines, which the checker can read. */
+export function hasPlainLeafLinks(plan: ServerPlan, { hasCompression, isPlain }: Layout): boolean {
+  return isSidecar(plan) || (isPlain && !hasCompression);
+}
+
 /** Whether other regions connect to this server. */
 export function isAtBorder(plan: ServerPlan, { deployment }: Layout): boolean {
   return deployment === "tunnels" ? isTunnel(plan) : plan.gateway !== undefined;
@@ -91,7 +98,9 @@ export class Settings {
     const common = { server_name: host, max_backlog: LIMITS.backlogBytes };
     if (isTunnel(this.plan)) return { ...common, gateway: this.#gateway() };
     const routes = this.all.filter((other) => other.cluster === cluster && other.host !== host);
-    const urls = routes.map((other) => `nats://${other.host}:${ROUTE_PORT}`);
+    const urls = routes.map(
+      (other) => `nats://${ROUTE_LOGIN.user}:${ROUTE_LOGIN.password}@${other.host}:${ROUTE_PORT}`,
+    );
     return {
       ...common,
       host,
@@ -100,7 +109,7 @@ export class Settings {
       max_pending: LIMITS.pendingBytes,
       ...this.#accounts(),
       ...(cluster !== undefined && {
-        cluster: { name: cluster, ...listener(host, ROUTE_PORT), routes: urls },
+        cluster: { name: cluster, ...listener(host, ROUTE_PORT), authorization: ROUTE_LOGIN, routes: urls },
       }),
       ...(gateway !== undefined && { gateway: this.#gateway() }),
       ...(this.plan.region === "east" && { leafnodes: this.#leafnodes() }),
@@ -130,8 +139,9 @@ export class Settings {
 
   #leafnodes(): object {
     const { plan, layout } = this;
-    // The checker reads what a sidecar sends to its hubs.
     const compression = layout.hasCompression && !isSidecar(plan) ? "s2_fast" : "off";
+    const link =
+      plan.host === EDGE && hasPlainLeafLinks(plan, layout) ? { resume: false, compression: "off" } : {};
     const hubs = this.all.filter(({ cluster }) => cluster !== undefined && cluster === plan.hub);
     const remote = (account: string, hosts: readonly string[]) => {
       const login = layout.resolver === null ? `${account}:${account}@` : "";
@@ -151,7 +161,12 @@ export class Settings {
       const own = { compression: "s2_auto", deny_imports: deny, deny_exports: deny };
       remotes.push({ ...remote(TENANT_ACCOUNT, [HOSTILE]), ...own });
     }
-    return { ...listener(plan.host, LEAF_PORT), reconnect: "50ms", ...(hubs.length > 0 && { remotes }) };
+    return {
+      ...listener(plan.host, LEAF_PORT),
+      reconnect: "50ms",
+      link,
+      ...(hubs.length > 0 && { remotes }),
+    };
   }
 
   #gateway(): object {

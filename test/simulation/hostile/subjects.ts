@@ -74,6 +74,7 @@ export class Subjects {
       WILDCARDS,
       RESERVED,
       [this.seen()],
+      this.world.tenantJwt.subjects,
     ];
     // The subjects that reach the most: all subjects, or one that honest clients use.
     const widest = keepsWildcards ? draw.of([">", ">", ">", "public.>"]) : this.allowed();

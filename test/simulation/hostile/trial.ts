@@ -5,18 +5,40 @@ import { Draw } from "../../lab/draw.ts";
 
 export const DEPLOYMENTS = ["box", "cluster", "spoke", "sidecars", "tunnels"] as const;
 export const ROLES = ["client", "edge", "hub", "region"] as const;
-export type Role = (typeof ROLES)[number];
+/** A server of the cluster, and a client of the system account. Few properties hold against them, so they
+ *  attack alone. */
+export const TRUSTED_ROLES = ["route", "system"] as const;
+export type Role = (typeof ROLES | typeof TRUSTED_ROLES)[number];
+
+export function isTrustedRole(role: Role): boolean {
+  return TRUSTED_ROLES.some((each) => each === role);
+}
 
 /** After any other attack, a hostile peer may have lost its own connections or interest. */
-export const CAREFUL_ATTACKS = ["interest", "message", "reply", "ack", "trace", "gossip"] as const;
+export const CAREFUL_ATTACKS = [
+  "interest",
+  "message",
+  "reply",
+  "ack",
+  "trace",
+  "header",
+  "request",
+  "gossip",
+] as const;
 const COMMON_ATTACKS = ["extreme", "flood", "login", "frames", "garbage", "outage", "deafness"] as const;
 const REGION_ATTACKS = ["gossip", "withdrawal", "info", "names", "impersonation"] as const;
-const ATTACKS = [...new Set([...CAREFUL_ATTACKS, ...COMMON_ATTACKS, ...REGION_ATTACKS])];
-export type AttackName = (typeof ATTACKS)[number];
+const ROUTE_ATTACKS = ["info", "impersonation", "stranger"] as const;
+const OWN_ATTACKS: Partial<Record<Role, readonly AttackName[]>> = {
+  region: REGION_ATTACKS,
+  route: ROUTE_ATTACKS,
+};
+const ATTACKS = [...new Set([...CAREFUL_ATTACKS, ...COMMON_ATTACKS, ...REGION_ATTACKS, ...ROUTE_ATTACKS])];
+export type AttackName = (typeof ATTACKS)[number] | "jwt";
 
 export const TRAFFIC_MILLIS = 4_000;
 const FLOODS_MILLIS = 1_000;
 const STEP_COUNT = 600;
+const JWT_COUNT = 12;
 const KIB = 1024;
 /** How much an ordinary step sends, and how much one of the few large floods sends. */
 export const STEP_BYTES = 16 * KIB;
@@ -55,6 +77,8 @@ const FEATURES = {
   hasRules: 66,
   hasCompression: 60,
   hasWebSocket: 30,
+  /** The tenant writes its account JWT, and the operator signs it unread. */
+  writesJwt: 18,
   /** The hostile peers also pass the limits at which a server closes the connection. */
   exceedsLimits: 40,
 } as const;
@@ -106,6 +130,11 @@ export function hostileTrialOf(seed: number): HostileTrial {
     });
     if (hasFloods) steps.push(...draw.some(4, flood));
   }
+  const role = layout.roles.find((each) => each !== "region")!;
+  for (let i = 0; i < JWT_COUNT && layout.writesJwt; i++) {
+    const bytes = hasFloods && i % 4 === 0 ? FLOOD_BYTES[0] : STEP_BYTES;
+    steps.push({ name: "jwt", role, bytes, ...between(0, TRAFFIC_MILLIS) });
+  }
   const percent = hasFloods ? PERCENT_WITH_FLOODS : 33;
   if (draw.chance(percent)) steps.push(...draw.some<Step>(4, () => ({ name: "reload", ...later() })));
   if (draw.chance(percent)) steps.push({ name: "restart", ...later() });
@@ -124,14 +153,18 @@ function layoutOf(draw: Draw, hasFloods: boolean): Layout {
   const isForRegion = (deployment === "tunnels" || deployment === "sidecars") && draw.chance(50);
   // Clients are the most numerous peers, and the only ones that can repeat a subscription.
   const first = isForRegion ? "region" : draw.of([...ROLES, "client"] as const);
-  const roles = [...new Set(draw.chance(25) ? [first, draw.of(ROLES)] : [first])];
+  const untrusted = [...new Set(draw.chance(25) ? [first, draw.of(ROLES)] : [first])];
+  const roles: Role[] = draw.chance(20) ? [draw.of(TRUSTED_ROLES)] : untrusted;
+  const hasTenant = roles.some((role) => role !== "region" && !isTrustedRole(role));
+  const writesJwt = features.writesJwt && hasTenant && deployment !== "tunnels";
   const isSidecars = deployment === "sidecars";
   const hasOperator = deployment !== "tunnels" && draw.chance(hasFloods ? 100 - PERCENT_WITH_FLOODS : 40);
   return {
     deployment,
     roles,
-    resolver: hasOperator ? draw.of(["memory", "cache", "cache", "full"] as const) : null,
+    resolver: hasOperator || writesJwt ? draw.of(["memory", "cache", "cache", "full"] as const) : null,
     ...features,
+    writesJwt,
     // By design, a pair fails over when one of its hubs closes the connection.
     hasPair: isSidecars && features.hasPair && !roles.includes("hub"),
     hasTwoHubs: isSidecars && features.hasTwoHubs,
@@ -142,13 +175,15 @@ function layoutOf(draw: Draw, hasFloods: boolean): Layout {
 
 /** Each seed uses only some kinds of attack: together they would keep closing each other's connections. */
 function attacksOf(role: Role, isCareful: boolean, draw: Draw): AttackName[] {
+  const special = Object.values(OWN_ATTACKS).flat();
   const possible = (isCareful ? CAREFUL_ATTACKS : ATTACKS).filter(
-    (name) => role === "region" || !REGION_ATTACKS.some((each) => each === name),
+    (name) => OWN_ATTACKS[role]?.includes(name) || !special.includes(name),
   );
   const names = possible.filter((name) =>
     draw.chance(isCareful ? 85 : name === "extreme" || name === "flood" ? 70 : 45),
   );
   // Extreme lines are the most varied attack, and cost little.
   if (names.includes("extreme")) names.push("extreme", "extreme", "extreme");
+  if (role === "system") names.push("request", "request", "request");
   return names.length > 0 ? names : [draw.of(possible)];
 }
