@@ -120,7 +120,7 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "a sidecar passes a routing prefix on to its hub",
     file: "src/router/routing/delivery/delivery.ts",
-    from: "replyPath !== null && (!target.session.peer.isSpoke || replyPath.isGuarded === true)",
+    from: "(!target.session.peer.isSpoke || replyPath.isGuarded === true || mustShowAck(frame, replyPath))",
     to: "false",
     tests: [DELIVERY, "as sidecars.*directly after"],
   },

@@ -5,6 +5,7 @@ import { describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { Count } from "../../../src/lib/counters.ts";
+import { hash6 } from "../../../src/lib/digest.ts";
 import type { Peer } from "../../support/peer.ts";
 import { leastProcessorMillis } from "../../support/processor-time.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
@@ -174,6 +175,20 @@ test("a client of another region cannot hide an import's reply behind the old ro
   expect(leaving(`${prefix}$GR.aaaa._R_.a.b`, block(FORGED))).toBeUndefined();
   expect(leaving(`$GR.aaaa.${DELIVERY}`, block(FORGED))).toBeUndefined();
   expect(leaving(`${prefix}_R_.a.b`, block(FORGED))).toBe(block(FORGED));
+});
+
+test("a consumer's message with a caller reaches a spoke without a routing prefix before its reply", () => {
+  const server = new TestServer({ fastPath: true });
+  const [spoke, outbound] = [RECEIVERS["a spoke"]!(server), RECEIVERS["a region"]!(server)];
+  // A nats-server's import would replace a prefixed reply, so its service would see an ordinary request.
+  const [prefix, region] = [`_GR_.${hash6("B")}.bbbbbb.`, server.inbound("B")];
+  region.send(line("HMSG ACC call", prefix + DELIVERY, block("a: b")));
+  expect(spoke.receivedRaw()).toContain(`HMSG call ${prefix}${DELIVERY} `);
+  region.send(line("HMSG ACC call", prefix + DELIVERY, block(FORGED)));
+  expect(spoke.receivedRaw()).toContain(`HMSG call ${DELIVERY} `);
+  const [ack] = DELIVERY.split("@");
+  spoke.send(`LMSG ${ack} 0\r\n`);
+  expect(outbound.receivedRaw()).toContain(`RMSG ACC ${prefix}${ack} 0`);
 });
 
 test("an importer does not become the exporter by giving its request an acknowledgement as the reply", () => {

@@ -46,7 +46,7 @@ import {
   viewOf,
 } from "./message-view.ts";
 import type { MessageWriter } from "./message-writer.ts";
-import { TrustedHeaders } from "./trusted-headers.ts";
+import { mustShowAck, TrustedHeaders } from "./trusted-headers.ts";
 
 /** A sender that is not a gateway. */
 export type LocalSender = ClientSession | LeafSession | RouteSession;
@@ -254,7 +254,8 @@ export class Deliverer {
         // A hub gets the reply without its routing prefix, because servers without gateways would drop the
         // prefix.
         const isUnprefixed =
-          replyPath !== null && (!target.session.peer.isSpoke || replyPath.isGuarded === true);
+          replyPath !== null &&
+          (!target.session.peer.isSpoke || replyPath.isGuarded === true || mustShowAck(frame, replyPath));
         const seen = viewIn(checked, frame, isUnprefixed ? unprefixed(view, target, replyPath) : view);
         const sent = this.#requestInfo.sent(checked, seen, target.session);
         this.writer.toLeaf(sent, sent === checked ? seen : viewOf(newView(), sent, sent.subjectFrom), target);

@@ -3,6 +3,7 @@
 // occurs twice. So each name leaves at most once, as a well-formed header. The reasons are in
 // docs/develop/decisions/0037-named-subjects.md.
 
+import type { ReplyPath } from "../../../connection/session/routed-replies.ts";
 import type { Session } from "../../../connection/session/session.ts";
 import { textOf } from "../../../lib/bytes.ts";
 import { Count } from "../../../lib/counters.ts";
@@ -74,6 +75,14 @@ export class TrustedHeaders {
     const [subject, reply] = [buf.subarray(subjectFrom, subjectTo), buf.subarray(replyFrom, replyTo)];
     return rewrite(this.#copy, frame, { account, subject, reply, header }, core.seed);
   }
+}
+
+/** @hot Reports whether a leaf node must get this reply without its routing prefix. The caller of a
+ *  consumer's message may be forged, and a service can tell that only from the reply. A nats-server's import
+ *  keeps an acknowledgement as the reply, but replaces one that has a prefix. */
+export function mustShowAck(frame: Frame, { buf, from, to, prefixBytes }: ReplyPath): boolean {
+  if (frame.headerBytes <= 0 || !isJetStreamAck(buf, from + prefixBytes, to)) return false;
+  return frame.subjectHeaders().mentionsTrusted;
 }
 
 /** Returns the block itself if it has at most one trace destination, and otherwise a copy with only the
