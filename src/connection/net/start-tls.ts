@@ -41,7 +41,7 @@ export function startTls(driver: Driver, socket: Socket<Link>, handshake: TlsHan
 }
 
 function tooLarge(bytesMax: number): string {
-  return `the peer's handshake exceeds ${bytesMax} bytes; shorten its certificate chain`;
+  return `the peer's handshake exceeds ${bytesMax} bytes; shorten its certificate chain or its login`;
 }
 
 class RunningHandshake implements PausableHandshake {
