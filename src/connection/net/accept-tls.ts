@@ -8,6 +8,7 @@
 // | none of them               | a ClientHello after INFO                                                |
 
 import type { Socket } from "bun";
+import type { Millis } from "../../lib/clock.ts";
 import type { Link } from "../link/link.ts";
 import { CLEAR, type SessionTransport } from "../session/transport.ts";
 import type { SecureSocket, TlsContext } from "../tls/context.ts";
@@ -43,26 +44,48 @@ export class TlsAcceptor {
   }
 
   accept({ handshakeFirst, allowClear = false }: ListenerTls): void {
-    const mayBeClear = allowClear && handshakeFirst !== true;
-    if (!mayBeClear && !this.accepting.mayHandshake()) return;
-    if (handshakeFirst === true) return this.#startTls();
+    const waitMillis = typeof handshakeFirst === "number" ? handshakeFirst : null;
+    if (allowClear && handshakeFirst !== true) return this.#acceptEither(waitMillis);
+    if (!this.accepting.mayHandshake()) return;
+    if (handshakeFirst === true) this.#startTls();
+    else if (waitMillis === null) this.#acceptAfterInfo();
+    else this.#acceptWithin(waitMillis);
+  }
+
+  #acceptAfterInfo(): void {
+    this.#link.startTls = () => this.#startTls();
+    this.accepting.begin(CLEAR);
+  }
+
+  /** A peer that sends nothing in time gets INFO unencrypted, and sends its ClientHello after that. */
+  #acceptWithin(waitMillis: Millis): void {
     const link = this.#link;
-    const sendInfo = (): void => {
+    const timer = setTimeout(() => {
       if (link.isClosed) return;
-      if (!mayBeClear) link.startTls = () => this.#startTls();
-      if (!mayBeClear && link.stage === "FirstByte") link.endDiversion();
-      this.accepting.begin(CLEAR);
-    };
-    const timer = handshakeFirst === false ? undefined : setTimeout(sendInfo, handshakeFirst);
-    if (mayBeClear || handshakeFirst !== false)
-      link.divert("FirstByte", (chunk) => {
-        clearTimeout(timer);
-        link.endDiversion();
-        // Before INFO only TLS is accepted, as in nats-server.
-        if (link.session !== null && chunk[0] !== HANDSHAKE_RECORD) link.data(chunk);
-        else if (!mayBeClear || this.accepting.mayHandshake()) this.#startTls(chunk);
-      });
-    if (handshakeFirst === false) sendInfo();
+      link.endDiversion();
+      this.#acceptAfterInfo();
+    }, waitMillis);
+    link.divert("FirstByte", (chunk) => {
+      clearTimeout(timer);
+      link.endDiversion();
+      this.#startTls(chunk);
+    });
+  }
+
+  /** The first byte shows whether the peer uses TLS. Before INFO only TLS is accepted, as in nats-server. */
+  #acceptEither(waitMillis: Millis | null): void {
+    const link = this.#link;
+    let timer: Timer | undefined;
+    link.divert("FirstByte", (chunk) => {
+      clearTimeout(timer);
+      link.endDiversion();
+      if (link.session !== null && chunk[0] !== HANDSHAKE_RECORD) return link.data(chunk);
+      if (this.accepting.mayHandshake()) this.#startTls(chunk);
+    });
+    if (waitMillis === null) return this.accepting.begin(CLEAR);
+    timer = setTimeout(() => {
+      if (!link.isClosed) this.accepting.begin(CLEAR);
+    }, waitMillis);
   }
 
   #startTls(first?: Uint8Array): void {
