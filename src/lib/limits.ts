@@ -185,8 +185,9 @@ export const CONTROL_SLACK_BYTES = 256 * KIB;
 
 /** Maximum total number of matching patterns and queue groups that a routing cache stores for its subjects.
  *  The first few of each subject do not count. Each takes up to 250 bytes, and without this limit every
- *  cached subject could hold thousands. Their subscriptions count too, in proportion to their memory. */
-export const CACHED_GROUPS_MAX = 262_144;
+ *  cached subject could hold thousands. Their subscriptions count too, in proportion to their memory. A
+ *  server has two such caches, InterestCache and SharedSets, which may hold different sets of receivers. */
+export const CACHED_GROUPS_MAX = 262_144 / 2;
 
 /** Limits the work of narrowing a wildcard subscription to an allow list, which blocks the event loop.
  *  Normally the pattern is replaced by its intersection with each allow entry that it overlaps. The work is

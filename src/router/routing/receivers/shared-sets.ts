@@ -68,7 +68,7 @@ export class SharedSets {
    *  the subject, because it uses the signature that find() computed. */
   put(account: number, set: TargetSet): void {
     if (this.#length === 0) return;
-    if (this.#sets.size >= SIGNATURES_MAX || this.#weight > CACHED_GROUPS_MAX) {
+    if (this.#sets.size >= SIGNATURES_MAX || this.#weight + set.weight > CACHED_GROUPS_MAX) {
       this.#sets.clear();
       this.#weight = 0;
     }
