@@ -5,7 +5,6 @@
 
 import { InterestKind, Kind, Source } from "../../../connection/session/kind.ts";
 import { MatchList } from "../../../interest/store.ts";
-import { MATCH_UNIT_BYTES } from "../../../interest/wasm/interest-layout.ts";
 import { rangeEquals } from "../../../lib/bytes.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import { afterPrefixes, isAnsweredInAccount, isSystemSubject } from "../../../protocol/subject/reserved.ts";
@@ -30,16 +29,10 @@ import {
   type RouteTarget,
   TargetSet,
 } from "./targets.ts";
+import { weightOf } from "./weight.ts";
 
 const DOLLAR = 0x24;
 const ALL_HOLDERS: Holders = -1;
-/** A target set for up to this many matching patterns and queue groups counts as small. Only the excess
- *  counts towards the cache's limit, CACHED_GROUPS_MAX. */
-const USUAL_WEIGHT = 8;
-/** The weight of a subscription in a set's list, and of one that needs objects of its own there: a recorded
- *  permission check, or an entry for an importing account. A weight of 1 stands for 250 bytes. */
-const LISTED_WEIGHT = 1 / 32;
-const OBJECT_WEIGHT = 1 / 2;
 const NO_NAMES = new Uint8Array(0);
 
 /** The state while one subject is resolved. */
@@ -149,9 +142,7 @@ export class Resolver {
     to: number,
   ): TargetSet {
     const { imports } = set;
-    if (imports === null) return set;
-    const { clients, leafs, groups, unbuiltStreams } = imports;
-    if (clients.length + leafs.length + groups.size + unbuiltStreams.length === 0) return set;
+    if (imports === null || !imports.hasStreams) return set;
     if (imports.withoutStreams !== null) return imports.withoutStreams;
     this.core.store.match(account, buf, from, to, this.#matched);
     imports.withoutStreams = this.#compile(account, Source.Local, buf, from, to, null, IMPORTERS);
@@ -201,7 +192,7 @@ export class Resolver {
       else addRegions(this.core, work);
     }
     if (source === Source.Local && isSystemSubject(buf, from, to)) this.#addSystemServices(work);
-    set.weight = Math.max(0, this.#matched.length + Math.floor(weightOfTargets(set)) - USUAL_WEIGHT);
+    set.weight = weightOf(set, this.#matched.length, renamed);
     return set;
   }
 
@@ -371,19 +362,6 @@ export class Resolver {
       leafs: [],
     }));
   }
-}
-
-/** Returns the weight that a set has in addition to its patterns and queue groups. One pattern can have any
- *  number of subscriptions, and each of them takes memory in every set. */
-function weightOfTargets({ plain, queues, gateways, imports, checks }: TargetSet): number {
-  let listed = plain.length;
-  let objects = checks.length + (imports === null ? 0 : imports.clients.length + imports.leafs.length);
-  for (const queue of queues) {
-    listed += queue.members.length;
-    objects += queue.leafs.length + (imports?.groups.get(queue)?.length ?? 0);
-  }
-  const nameBytes = gateways.reduce((sum, target) => sum + (target.queues?.length ?? 0), 0);
-  return listed * LISTED_WEIGHT + objects * OBJECT_WEIGHT + nameBytes / MATCH_UNIT_BYTES;
 }
 
 function addService({ set, buf, from, to }: Work, service: ServiceImport): void {

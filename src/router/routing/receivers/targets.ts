@@ -141,6 +141,11 @@ export class ImportTargets {
   answers = false;
   /** Caches the result of Resolver.withoutStreamImports(). */
   withoutStreams: TargetSet | null = null;
+
+  /** Whether a stream import takes the message. */
+  get hasStreams(): boolean {
+    return this.clients.length + this.leafs.length + this.groups.size + this.unbuiltStreams.length > 0;
+  }
 }
 
 /** A region to which a rule denies a subject, with the index of the rule. */
