@@ -136,6 +136,11 @@ export class InterestCache<T> {
       if (this.#values[slot] !== undefined && !this.#isCurrent(slot * SLOT_WORDS)) this.#evict(slot);
   }
 
+  /** The total weight of the values, including outdated ones. */
+  get weight(): number {
+    return this.#weight;
+  }
+
   /** The number of values, including outdated ones. */
   get count(): number {
     return this.#values.reduce((count, value) => count + (value === undefined ? 0 : 1), 0);

@@ -345,6 +345,11 @@ export class Forwarder {
 
   // ---- cached receivers ----
 
+  /** An upper bound of the total weight of all cached target sets; see TargetSet.weight. */
+  get cachedWeight(): number {
+    return this.cache.weight + this.#resolver.sharedWeight;
+  }
+
   /** Removes closed sessions from the caches. It yields regularly to let other work run. */
   *releaseClosed(): Generator<void, void> {
     yield* this.cache.releaseOutdated();

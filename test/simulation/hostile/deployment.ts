@@ -55,6 +55,9 @@ const DISCONNECTED_BYTES = 128 * 1024 * 1024;
 /** The limit of an account's open requests to imported services at one server, and the memory of one. */
 const OPEN_REQUESTS_MAX = 65_536;
 const OPEN_REQUEST_BYTES = 256;
+/** The limit of the patterns and queue groups in one server's subject cache, and the memory of one. */
+const CACHED_GROUPS_MAX = 262_144;
+const CACHED_GROUP_BYTES = 250;
 /** The memory of an account that only a route names, and of a server that a route says is connected to it. */
 const UNKNOWN_ACCOUNT_BYTES = 3_072;
 const SHARED_PEER_BYTES = 1_024;
@@ -262,6 +265,8 @@ export class HostileDeployment extends Deployment {
       bytes += Math.min(waiting.length * LIMITS.pendingBytes, DISCONNECTED_BYTES + LIMITS.pendingBytes);
       const openRequests = core.isTunnel ? 0 : core.forwarder.importRouter.answers.size;
       bytes += Math.min(openRequests, OPEN_REQUESTS_MAX) * OPEN_REQUEST_BYTES;
+      const cachedGroups = core.isTunnel ? 0 : core.forwarder.cachedWeight;
+      bytes += Math.min(cachedGroups, CACHED_GROUPS_MAX) * CACHED_GROUP_BYTES;
       if (core.isTunnel || !this.#hostile.has("route")) continue;
       const sharedPeers = Math.min(this.sharedPeerCount, SHARED_PEERS_MAX * core.routes.ready.length);
       bytes += core.accounts.count * UNKNOWN_ACCOUNT_BYTES + sharedPeers * SHARED_PEER_BYTES;

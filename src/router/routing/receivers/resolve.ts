@@ -103,6 +103,11 @@ export class Resolver {
     return this.#shared.find(account, source, this.#matched, buf, from, to);
   }
 
+  /** An upper bound of the total weight of the shared sets. */
+  get sharedWeight(): number {
+    return this.#shared.weight;
+  }
+
   /** Forgets the outdated shared sets, and the receivers of the last subject. */
   releaseOutdated(): void {
     this.#shared.releaseOutdated();

@@ -83,6 +83,11 @@ export class SharedSets {
     this.#weight += set.weight;
   }
 
+  /** An upper bound of the total weight of the sets. */
+  get weight(): number {
+    return this.#weight;
+  }
+
   /** Forgets the outdated sets. */
   releaseOutdated(): void {
     for (const [hash, { signature, version }] of this.#sets)
