@@ -149,3 +149,20 @@ test.each(CASES)("%s is reported", (kind, violating, allowed, roles = LAYOUT.rol
   expect(kindsAfter(violating)).toEqual([kind]);
   expect(kindsAfter(allowed)).toEqual([]);
 });
+
+test.each([
+  [2, "THREE", ["region", "edge"]],
+  [1, "THREE", ["region"]],
+  [1, "ONE", ["region", "edge"]],
+] as const)(
+  "a region may get a message %i times in %s if the hostile peers are %j",
+  (times, account, roles) => {
+    const checker = new HostileChecker(() => 0, grantOf({ ...LAYOUT, resolver: "memory", roles }));
+    const id = checker.sent({ from: "eu", account, subject: "public.a", reply: "", owed: [] });
+    const copy = atUs(`${account} public.a`, id);
+    for (let i = 0; i < times; i++) copy(checker);
+    expect([...checker.violations.keys()]).toEqual([]);
+    copy(checker);
+    expect([...checker.violations.keys()]).toEqual(["too many copies"]);
+  },
+);

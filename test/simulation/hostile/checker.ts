@@ -142,7 +142,10 @@ export class HostileChecker {
     if (message?.from === HOSTILE) return;
     if (message?.account === account && hasAllowList) {
       const [ofRegion, ofName] = [count(message, HOSTILE), count(message, `name ${name}`)];
-      if (ofRegion > COPIES_MAX || ofName > 1) this.fail("too many copies", text());
+      // A tenant can make a message of its account a response, by naming the subject as a reply. The tenant's
+      // region then passes it on a second time. Source: "Routing prefixes" in decision 35.
+      const times = this.grant.hasTenant && account === TENANT_ACCOUNT ? 2 : 1;
+      if (ofRegion > times * COPIES_MAX || ofName > times) this.fail("too many copies", text());
     }
     // Servers send some messages of their own, such as traces, and a tunnel forwards the system account.
     const isOwn = this.grant.isShared(nameOf(INTEREST_REQUEST.exec(subject)?.[1] ?? ""));

@@ -14,6 +14,8 @@ export interface Grant {
   /** Whether the hostile region is under an `allow` list. The promises about replies, hidden subjects,
    *  interest and copies hold only for such a region. */
   readonly hasAllowList: boolean;
+  /** Whether a hostile peer other than a region has a login. */
+  readonly hasTenant: boolean;
   /** Whether a hostile server sends in the tenant's account, and no region's `allow` list applies to it. */
   readonly hasServerInTenant: boolean;
   /** Whether the hostile peer is trusted with all traffic, as a route and the system account are. */
@@ -54,5 +56,15 @@ export function grantOf({
   const links = (...both: string[]): boolean => hasImports && !both.includes(CLOSED_ACCOUNT);
   const hasServerInTenant = roles.includes("edge") || roles.includes("hub") || (hasRegion && !hasAllowList);
   const isTrusted = roles.some(isTrustedRole);
-  return { allows, isShared, links, hasAllowList, hasServerInTenant, isTrusted, hasRegion, writesJwt };
+  return {
+    allows,
+    isShared,
+    links,
+    hasAllowList,
+    hasTenant,
+    hasServerInTenant,
+    isTrusted,
+    hasRegion,
+    writesJwt,
+  };
 }
