@@ -254,7 +254,7 @@ export class HostileDeployment extends Deployment {
       const isOfBudget = peer.role === "region" && this.checker.grant.hasAllowList;
       bytes += isOfBudget
         ? LIMITS.regionBytes
-        : LIMITS.backlogBytes + (1 + links.length) * LIMITS.pendingBytes;
+        : LIMITS.backlogBytes + this.#furtherBacklogBytes + (1 + links.length) * LIMITS.pendingBytes;
       for (const link of links) bytes += link.peer.heldBytes;
     }
     for (const { core } of this.servers) {
@@ -272,6 +272,12 @@ export class HostileDeployment extends Deployment {
       bytes += core.accounts.count * UNKNOWN_ACCOUNT_BYTES + sharedPeers * SHARED_PEER_BYTES;
     }
     return bytes;
+  }
+
+  /** Each server on a flood's way has its own `max_backlog`. Returns what all but the fullest use of it. */
+  get #furtherBacklogBytes(): number {
+    const used = this.servers.map(({ core }) => Math.min(core.backlogBound.usedBytes, LIMITS.backlogBytes));
+    return used.reduce((sum, bytes) => sum + bytes, 0) - Math.max(...used);
   }
 
   /** By design, a sidecar stops reading from the regions while its hub leaves a large backlog unread. */
