@@ -305,3 +305,34 @@ test("a response over the maximum size is rejected before it fills the memory", 
   const lines = Array.from({ length: 200 }, () => line);
   expect(() => runAtOnce(jsonInSlices(lines, 0))).toThrow("the response has more than");
 });
+
+test("a step of a response's text has one long subject, but many short ones", () => {
+  const stepsFor = (length: number): number => {
+    const rows = Array.from({ length: 64 }, () => ({ subject: "s".repeat(length) }));
+    return [...jsonInSlices({ rows }, 0)].length;
+  };
+  expect(stepsFor(20)).toBeLessThan(8);
+  expect(stepsFor(10_000)).toBeGreaterThanOrEqual(2 * 64 - 32);
+});
+
+test.each(["/leafz?subs=1", "/connz?subs=1", "/subsz?subs=1", "/gatewayz?accs=1&subs=1"])(
+  "a slice of %s reads only a few long subjects",
+  async (path) => {
+    const [instance, world] = [new MonitoredInstance(OPTIONS), new World()];
+    instance.core.start(instance.now);
+    const [client, leaf, east] = [instance.client(), instance.spoke("edge"), instance.dialed("EAST")];
+    instance.command(east, 2, "$G");
+    for (let i = 0; i < 64; i++) {
+      instance.feed(client, `SUB c${i}.${"x".repeat(4_000)} ${i}\r\n`);
+      instance.feed(leaf, `LS+ l${i}.${"x".repeat(4_000)}\r\n`);
+      instance.feed(east, `RS+ $G g${i}.${"x".repeat(4_000)}\r\n`);
+    }
+    instance.command(east, 3, "$G");
+    const looks = new Looks(instance);
+    world.pause = () => looks.sliced();
+    const answer = await new MonitorServer(instance.source, world).answer(new Request(`http://a${path}`));
+    looks.sliced();
+    expect((await answer.text()).length).toBeGreaterThan(64 * 4_000);
+    expect(looks.most).toBeLessThan(20);
+  },
+);

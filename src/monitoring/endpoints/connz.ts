@@ -151,7 +151,7 @@ function* interestedIn(core: Core, entries: readonly Listed[], filter: string): 
       const subject = core.subscriptions.subject(subscription);
       const isFound = collides(bytes, 0, bytes.length, subject, 0, subject.length);
       if (isFound) found.push(entry);
-      if (pace.isOver()) yield;
+      if (pace.isOver(subject.length)) yield;
       if (isFound) break;
     }
   }

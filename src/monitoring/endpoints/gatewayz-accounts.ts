@@ -178,8 +178,9 @@ function* subjectLists(
   const pace = new Pace();
   let isTruncated = false;
   try {
-    for (let seen = 0; seen < wanted && !isTruncated; ) {
-      if (pace.isOver()) yield;
+    for (let seen = 0, lastLength = 0; seen < wanted && !isTruncated; ) {
+      if (pace.isOver(lastLength)) yield;
+      lastLength = 0;
       const node = cursor.next(); // Valid until the next yield.
       if (node === 0) break;
       isTruncated = !page.visit() || !limits.visit();
@@ -187,6 +188,7 @@ function* subjectLists(
       if (queues.length === 0) continue;
       seen += queues.length;
       const subject = store.subjectText(node);
+      lastLength = subject.length;
       if (!page.matches(subject)) continue;
       for (const queue of queues) {
         if (page.addMatch() && limits.line()) {

@@ -101,13 +101,13 @@ function* collect(
       if (node === 0 || !limits.visit()) return;
       const peers = peersOf(core, node, limits);
       const subject = peers.length === 0 ? "" : core.store.subjectText(node);
-      if (pace.isOver()) yield;
+      if (pace.isOver(subject.length)) yield;
       for (const peer of peers) {
         const list = lists.get(peer);
         if (list === undefined) continue; // A closing connection's rows are removed gradually.
         if (!list.add(subject, limits)) return;
         left--;
-        if (pace.isOver()) yield;
+        if (pace.isOver(subject.length)) yield;
       }
     }
   } finally {

@@ -119,12 +119,9 @@ export function* subscriptionLists(
   for (const subscription of subscriptionsIn(client)) {
     isTruncated = !limits.line();
     if (isTruncated) break;
-    lines.push(
-      subs === "list"
-        ? textOf(core.subscriptions.subject(subscription))
-        : subscriptionDetail(core, subscription),
-    );
-    if (pace.isOver()) yield;
+    const subject = core.subscriptions.subject(subscription);
+    lines.push(subs === "list" ? textOf(subject) : subscriptionDetail(core, subscription));
+    if (pace.isOver(subject.length)) yield;
   }
   if (lines.length === 0 && !isTruncated) return {};
   return listFields(lines, subs, isTruncated);

@@ -69,11 +69,11 @@ export function* subsz(source: RouterSource, options: SubszOptions): Sliced<Subs
     if (pace.isOver()) yield;
     if (!isOfAccount(client)) continue;
     for (const subscription of subscriptionsIn(client)) {
-      if (test === null || delivers(core, subscription, test)) {
-        if (total >= offset && list.length < limit) list.push(accountDetail(core, subscription));
-        total++;
-      }
-      if (pace.isOver()) yield;
+      const isMatch = test === null || delivers(core, subscription, test);
+      const isListed = isMatch && total >= offset && list.length < limit;
+      if (isListed) list.push(accountDetail(core, subscription));
+      if (isMatch) total++;
+      if (pace.isOver(isListed ? list.at(-1)!.subject.length : 0)) yield;
     }
   }
   return { ...fields, total, ...(list.length === 0 ? {} : { subscriptions_list: list }) };

@@ -3,7 +3,7 @@
 import { wellFormedJson } from "../../lib/json.ts";
 import { printableLines } from "../../lib/printable.ts";
 import { QueryError } from "./query.ts";
-import { Pace, type Sliced } from "./slices.ts";
+import { itemsIn, Pace, type Sliced } from "./slices.ts";
 
 const MIB = 1_048_576;
 
@@ -74,9 +74,10 @@ function* write(to: ResponseText, value: unknown, indent: string, line: string, 
   for (const [key, each] of isList ? value.entries() : Object.entries(value as object)) {
     if (each === undefined && !isList) continue;
     to.add(before + inner + (isList ? "" : JSON.stringify(key) + colon));
-    if (isSmall(each)) to.add(smallText(each ?? null, indent, inner));
-    else yield* write(to, each, indent, inner, pace);
-    if (pace.isOver()) yield;
+    const text = isSmall(each) ? smallText(each ?? null, indent, inner) : null;
+    if (text === null) yield* write(to, each, indent, inner, pace);
+    else to.add(text);
+    if (pace.isOver(text?.length)) yield;
     before = ",";
   }
   to.add(before === "," ? line + close! : open! + close!);
@@ -88,12 +89,13 @@ function smallText(value: unknown, indent: string, line: string): string {
 }
 
 function isSmall(value: unknown): boolean {
-  return roomAfter(value, VALUES_AT_ONCE) >= 0;
+  return typeof value !== "object" || roomAfter(value, VALUES_AT_ONCE) >= 0;
 }
 
-/** Returns `room` minus the number of values nested in `value`. Stops counting once the result is
- *  negative. */
+/** Returns `room` minus the number of values nested in `value`, where a long text counts as several.
+ *  Stops counting once the result is negative. */
 function roomAfter(value: unknown, room: number): number {
+  if (typeof value === "string") return room - Math.floor(itemsIn(value.length));
   if (typeof value !== "object" || value === null) return room;
   const values = Array.isArray(value) ? value : Object.values(value);
   let left = room - values.length;

@@ -12,6 +12,12 @@ export type Sliced<T> = Generator<void, T>;
 /** Number of cheap items, such as connections or subjects, that are processed between two yields. */
 const ITEMS_AT_ONCE = 32;
 
+/** Returns for how many cheap items a text of this length counts. A peer's subject can have 64 KiB, and then
+ *  takes milliseconds to convert or to escape. */
+export function itemsIn(length: number): number {
+  return length / 256;
+}
+
 /** Runs all slices at once and returns the result. */
 export function runAtOnce<T>(sliced: Sliced<T>): T {
   for (;;) {
@@ -44,9 +50,12 @@ export function runSlice<T>(
 export class Pace {
   #items = 0;
 
-  /** Counts one item, and returns true if it is time to yield. */
-  isOver(): boolean {
-    return ++this.#items % ITEMS_AT_ONCE === 0;
+  /** Counts one item with a text of this length, and returns true if it is time to yield. */
+  isOver(length = 0): boolean {
+    this.#items += 1 + itemsIn(length);
+    if (this.#items < ITEMS_AT_ONCE) return false;
+    this.#items = 0;
+    return true;
   }
 }
 
