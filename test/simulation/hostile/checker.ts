@@ -149,7 +149,10 @@ export class HostileChecker {
     }
     // Servers send some messages of their own, such as traces, and a tunnel forwards the system account.
     const isOwn = this.grant.isShared(nameOf(INTEREST_REQUEST.exec(subject)?.[1] ?? ""));
-    if (message === undefined && (isOwn || (account === "$SYS" && !hasAllowList))) return;
+    if (message === undefined && isOwn) return;
+    // A response gets there too, if a hostile request names a system service as its reply subject.
+    const isUnprotected = message === undefined || message.request?.from === HOSTILE;
+    if (isUnprotected && account === "$SYS" && !hasAllowList) return;
     const isWithin = message === undefined ? this.#isAllowed(account, subject) : this.#mayLeave(message);
     if (isWithin && this.grant.isShared(account)) return;
     if (name.split("/")[0] !== HOSTILE) this.fail("taken for another region", text());
