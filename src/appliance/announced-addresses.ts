@@ -12,9 +12,9 @@ const LOCAL = /^(127\.|169\.254\.|::1$|fe[89ab][0-9a-f]:)/i;
 const ADDRESSES_MAX = 100;
 
 /**
- * Returns the addresses that clients are told: the advertised address, or else the listen address. A wildcard
- * address is replaced by all IPv4 and IPv6 addresses of this machine that other machines can use, of which
- * there may be none, up to ADDRESSES_MAX. Source: nats-server, getConnectURLs.
+ * Returns the addresses to announce to clients: the advertised address, or else the listen address. A
+ * wildcard address is replaced by up to ADDRESSES_MAX of this machine's IPv4 and IPv6 addresses that other
+ * machines can use, of which there may be none. Source: nats-server, getConnectURLs.
  */
 export function announcedAddresses(
   listener: ListenerAddresses,
@@ -29,7 +29,7 @@ export function announcedAddresses(
     .map(({ address }) => ({ host: address, port }));
 }
 
-/** Returns the one address that gateways are told: the first of `announcedAddresses`, or else the listen
+/** Returns the one address to announce to gateways: the first of `announcedAddresses`, or else the listen
  *  address. Source: nats-server, setGatewayInfoHostPort. */
 export function announcedAddress(
   listener: ListenerAddresses,
