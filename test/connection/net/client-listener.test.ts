@@ -211,7 +211,7 @@ describeUnless(why, "clients of our listener", () => {
         "the good-bye comes, and the end",
         () => dialler.heard.endsWith("'bye'\r\n") && dialler.gone,
       );
-      expect(rig.driver.tlsOf(session)).toBeNull();
+      await eventually(() => expect(rig.driver.tlsOf(session)).toBeNull());
     });
 
     test("a client that disconnects during the handshake, or sends an invalid one, is closed", async () => {
