@@ -42,6 +42,7 @@ import { Resolver } from "./receivers/resolve.ts";
 import type { Sender } from "./receivers/sender.ts";
 import { countOmitted, isUnreachable, meterWithheld, TargetSet } from "./receivers/targets.ts";
 import { isTraced } from "./trace/trace.ts";
+import { UntracedWriter } from "./trace/trace-writer.ts";
 import { type TracePublisher, Tracer } from "./trace/tracer.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -65,9 +66,7 @@ export class Forwarder {
   readonly #mapper: SubjectMapper;
   readonly #requestInfo = new LeafRequestInfo();
   readonly #noReceivers = new TargetSet();
-  /** Delivers the current message. For a traced message it is replaced by a Deliverer that records each
-   *  target. */
-  delivery: Deliverer;
+  readonly delivery: Deliverer;
   readonly replyRouter: ReplyRouter;
   /** The number of responses that were dropped because the requester's cluster or leaf node was not
    *  connected. */
@@ -240,16 +239,13 @@ export class Forwarder {
 
   /** Delivers the message and records each target in its trace. */
   #deliverTraced(from: Sender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
-    const usual = this.delivery;
-    this.#tracer.run(this.#mapper.hasMapped(frame) ? this.core.frame : frame, frame, from, now, (by) => {
-      this.delivery = by ?? usual;
-      try {
+    const sent = this.#mapper.hasMapped(frame) ? this.core.frame : frame;
+    this.#tracer.run(sent, frame, from, now, (writer) =>
+      this.delivery.through(writer, () => {
         if (from.kind === Kind.Client) this.#publish(from, frame, now);
         else this.#relay(from, source, frame, listed, now);
-      } finally {
-        this.delivery = usual;
-      }
-    });
+      }),
+    );
   }
 
   // ---- responses that follow a routing prefix ----
@@ -334,13 +330,14 @@ export class Forwarder {
     const start = frame.subjectFrom + prefixBytesOf(frame);
     const hash = hashBytes(hashStart(this.core.seed, account), buf, start, subjectTo);
     const set = this.lookup(account, Source.PrefixedResponse, hash, buf, start, subjectTo);
-    const usual = this.delivery;
-    if (frame.headerBytes > 0 && isTraced(frame)) this.delivery = this.#tracer.untraced();
-    try {
-      this.deliver(frame, set, viewsOf(this.#views, frame, start), null, null, false, now);
-    } finally {
-      this.delivery = usual;
-    }
+    const views = viewsOf(this.#views, frame, start);
+    if (frame.headerBytes > 0 && isTraced(frame)) this.#deliverUntraced(frame, set, views, now);
+    else this.deliver(frame, set, views, null, null, false, now);
+  }
+
+  #deliverUntraced(frame: Frame, set: TargetSet, views: MessageViews, now: Millis): void {
+    const writer = new UntracedWriter(this.core);
+    this.delivery.through(writer, () => this.deliver(frame, set, views, null, null, false, now));
   }
 
   // ---- cached receivers ----

@@ -82,7 +82,7 @@ export class ImportRouter {
     from: Sender | null,
     now: Millis,
   ): number {
-    if (this.forwarder.delivery.writer.traceOnly) return 0;
+    if (this.forwarder.delivery.isTraceOnly) return 0;
     const passage = this.#passages.at(-1);
     for (const importer of targets.unbuiltStreams) reportUnbuiltSubject(this.core, importer, from);
     let reached = targets.answers ? this.#respond(frame, subjectFrom, from, now) : 0;

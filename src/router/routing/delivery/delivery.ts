@@ -61,12 +61,31 @@ export class Deliverer {
   readonly #requestInfo = new LeafRequestInfo();
   readonly #regionRequestInfo = new RegionRequestInfo();
   #listed = new Uint8Array(NAMES_BYTES);
+  #writer: MessageWriter;
 
   constructor(
     private readonly random: Random,
-    readonly writer: MessageWriter,
+    writer: MessageWriter,
     private readonly clashes: Clashes,
-  ) {}
+  ) {
+    this.#writer = writer;
+  }
+
+  /** Whether the current message is only traced, so that service imports must not get it. */
+  get isTraceOnly(): boolean {
+    return this.#writer.traceOnly;
+  }
+
+  /** Calls `deliver`, whose messages are written by `writer` unless that is null. */
+  through(writer: MessageWriter | null, deliver: () => void): void {
+    const usual = this.#writer;
+    this.#writer = writer ?? usual;
+    try {
+      deliver();
+    } finally {
+      this.#writer = usual;
+    }
+  }
 
   /** @hot Delivers to all clients, leaf nodes and routes with interest, and to one member of each queue
    *  group, including those in accounts that import the subject as a stream. Returns the number of receivers.
@@ -106,7 +125,7 @@ export class Deliverer {
   /** @hot */
   #toClient(frame: Frame, { forClients, replyPath }: MessageViews, subscription: Subscription): void {
     if (replyPath !== null) subscription.session.prefixed.remember(replyPath);
-    this.writer.toClient(frame, forClients, subscription);
+    this.#writer.toClient(frame, forClients, subscription);
   }
 
   #toImportingClient(
@@ -116,7 +135,7 @@ export class Deliverer {
   ): void {
     const { prefixed, account, core } = subscription.session;
     if (views.replyPath !== null) prefixed.remember(replyPathForImporter(views.replyPath, account, core));
-    this.writer.toClient(frame, viewForImporter(views, subject), subscription);
+    this.#writer.toClient(frame, viewForImporter(views, subject), subscription);
   }
 
   /** Delivers to the subscribers in accounts that import the subject, and returns how many there were. */
@@ -222,7 +241,7 @@ export class Deliverer {
           replyPath !== null &&
           (replyPath.leaf !== 0 || (replyPath.isGuarded === true && !target.session.peer.isIsthmus));
         const seen = isUnprefixed ? unprefixed(view, target, replyPath) : view;
-        this.writer.toRoute(checked, viewIn(checked, frame, seen), target, origin);
+        this.#writer.toRoute(checked, viewIn(checked, frame, seen), target, origin);
         count++;
       }
       target.chosenBytes = 0;
@@ -258,7 +277,11 @@ export class Deliverer {
           (!target.session.peer.isSpoke || replyPath.isGuarded === true || mustShowAck(frame, replyPath));
         const seen = viewIn(checked, frame, isUnprefixed ? unprefixed(view, target, replyPath) : view);
         const sent = this.#requestInfo.sent(checked, seen, target.session);
-        this.writer.toLeaf(sent, sent === checked ? seen : viewOf(newView(), sent, sent.subjectFrom), target);
+        this.#writer.toLeaf(
+          sent,
+          sent === checked ? seen : viewOf(newView(), sent, sent.subjectFrom),
+          target,
+        );
         count++;
       }
       target.chosenBytes = 0;
@@ -280,7 +303,7 @@ export class Deliverer {
     let long: ReadonlySet<string> | null = null;
     for (let i = 0; i < gateways.length; i++) {
       const target = gateways[i]!;
-      if (isDenied(target, frame, this.writer.core.meter)) continue;
+      if (isDenied(target, frame, this.#writer.core.meter)) continue;
       if (this.clashes.dropsDelivery(frame, target.session)) continue;
       const checked = this.#headersForOthers.sent(frame, target.session);
       if (checked === null) continue;
@@ -292,13 +315,13 @@ export class Deliverer {
       const sent = this.#regionRequestInfo.sent(checked, seen, target);
       const view = sent === checked ? seen : viewOf(newView(), sent, sent.subjectFrom);
       if (!listed || rangeEquals(frame.buf, frame.queuesFrom, frame.queuesTo, queues)) {
-        this.writer.toGateway(sent, view, target, prefix, queues, queues.length);
+        this.#writer.toGateway(sent, view, target, prefix, queues, queues.length);
         continue;
       }
       long ??= longListOf(frame);
       const listedBytes = this.#list(frame, queues, long);
       if (listedBytes > 0 || target.plain)
-        this.writer.toGateway(sent, view, target, prefix, this.#listed, listedBytes);
+        this.#writer.toGateway(sent, view, target, prefix, this.#listed, listedBytes);
     }
     return count;
   }

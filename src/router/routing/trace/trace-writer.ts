@@ -23,9 +23,10 @@ export interface TraceNames {
 }
 
 export class TraceWriter extends MessageWriter {
-  readonly #hops = new HeaderCopy(HOP);
+  /** The copies are made on demand, because a peer can have every message traced. */
+  #hops: HeaderCopy | undefined;
   /** Disables the trace in copies that leave the traced account. */
-  readonly #untraced = new HeaderCopy(DESTINATION);
+  #untraced: HeaderCopy | undefined;
 
   constructor(
     private readonly trace: Trace,
@@ -91,7 +92,10 @@ export class TraceWriter extends MessageWriter {
   ): Frame | null {
     const { trace } = this;
     // A trace must not be visible from another account, and must reveal nothing about that account.
-    if (account !== trace.account) return trace.only ? null : withoutTrace(this.#untraced, frame, sizeMax);
+    if (account !== trace.account) {
+      this.#untraced ??= new HeaderCopy(DESTINATION);
+      return trace.only ? null : withoutTrace(this.#untraced, frame, sizeMax);
+    }
     const tracesToo = session.peer.proto >= TRACE_PROTO;
     if (trace.only && !tracesToo) {
       this.#note(session, "", NOT_SENT);
@@ -99,6 +103,7 @@ export class TraceWriter extends MessageWriter {
     }
     const hop = trace.nextHop();
     this.#note(session, hop, tracesToo ? "" : NOT_TRACED_THERE);
+    this.#hops ??= new HeaderCopy(HOP);
     const numbered = frame.size > NUMBERED_BYTES_MAX ? frame : this.#hops.with(frame, hop);
     return numbered.size <= sizeMax ? numbered : frame;
   }

@@ -6,7 +6,7 @@ import { textOf } from "../../../lib/bytes.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import type { Frame } from "../../../protocol/frame.ts";
 import type { Subscription } from "../../client/subscriptions.ts";
-import { Deliverer } from "../delivery/delivery.ts";
+import type { MessageWriter } from "../delivery/message-writer.ts";
 import type { RoutingCore } from "../receivers/core.ts";
 import type { Sender } from "../receivers/sender.ts";
 import { Trace } from "./trace.ts";
@@ -17,8 +17,8 @@ export interface TracePublisher {
   traced(trace: Trace): void;
 }
 
-/** Delivers the current message. If `delivery` is null, it takes the usual path. */
-type Deliver = (delivery: Deliverer | null) => void;
+/** Delivers the current message. If `writer` is null, the usual writer is used. */
+type Deliver = (writer: MessageWriter | null) => void;
 
 export class Tracer {
   constructor(private readonly core: RoutingCore & { readonly system: TracePublisher }) {}
@@ -31,23 +31,17 @@ export class Tracer {
     const trace = new Trace(sent, from, core.accounts.text(sent.account), now);
     if (frame !== sent) trace.mapped(textOf(frame.buf, frame.subjectFrom, frame.subjectTo));
     if (trace.destination.length === 0) return deliver(null);
-    if (trace.isOff) return deliver(this.untraced());
+    if (trace.isOff) return deliver(new UntracedWriter(core));
     if (trace.isReserved(core.isSystem(sent.account))) {
       if (from.kind === Kind.Client) from.denied("Publish to", textOf(trace.destination));
       return;
     }
-    if (!trace.isValid || trace.isObsolete) return trace.only ? undefined : deliver(this.untraced());
+    if (!trace.isValid || trace.isObsolete) return trace.only ? undefined : deliver(new UntracedWriter(core));
     const names = {
       queueName: (queue: number) => core.queues.text(queue),
       subscriptionSubject: (subscription: Subscription) => textOf(core.subscriptions.subject(subscription)),
     };
-    deliver(new Deliverer(core.random, new TraceWriter(trace, names, core), core.clashes));
+    deliver(new TraceWriter(trace, names, core));
     core.system.traced(trace);
-  }
-
-  /** Returns a Deliverer for one message that has a trace destination, but is not traced here. */
-  untraced(): Deliverer {
-    const { core } = this;
-    return new Deliverer(core.random, new UntracedWriter(core), core.clashes);
   }
 }
