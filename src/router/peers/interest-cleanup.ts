@@ -13,6 +13,9 @@ import type { Subscription } from "../client/subscriptions.ts";
 const TURN_WORK = 6_000;
 /** A turn also has a time limit: a removal takes much longer if it is sent to hundreds of leaf nodes. */
 const TURN_MILLIS = 2;
+/** The further time in a turn for removing as many rows as the turn has added. It is twice the time that a
+ *  turn gives to input. */
+const KEEP_UP_MILLIS = 20;
 /** How many rows inBackground() may change at once in one turn, and for how long. */
 const AT_ONCE_ROWS = 10_000;
 const AT_ONCE_MILLIS = 50;
@@ -35,6 +38,8 @@ export class InterestCleanup {
   #leftMillis = TURN_MILLIS;
   #atOnceRows = AT_ONCE_ROWS;
   #atOnceMillis = AT_ONCE_MILLIS;
+  /** The fewest rows that the store had after a step since removals have been pending; otherwise infinity. */
+  #fewestRows = Number.POSITIVE_INFINITY;
 
   constructor(
     private readonly store: InterestStore,
@@ -144,8 +149,25 @@ export class InterestCleanup {
     this.#leftMillis = TURN_MILLIS;
     this.#atOnceRows = AT_ONCE_ROWS;
     this.#atOnceMillis = AT_ONCE_MILLIS;
+    this.#keepUp();
     this.continueTurn();
+    if (this.#pending.length === 0) this.#fewestRows = Number.POSITIVE_INFINITY;
+    else this.#fewestRows = Math.min(this.#fewestRows, this.store.rows());
     return !this.isIdle;
+  }
+
+  /** Removes as many rows as were added since the removals began. A turn can add far more rows than
+   *  TURN_WORK removes, so a peer that subscribes and reconnects in a loop would otherwise fill memory. */
+  #keepUp(): void {
+    const pending = this.#pending;
+    if (pending.length === 0) return;
+    const { clock } = this.log;
+    const until = clock.now() + KEEP_UP_MILLIS;
+    while (pending.length > 0 && this.store.rows() > this.#fewestRows) {
+      const work = this.#attempt(pending[0]!);
+      if (work === 0) pending.shift();
+      else if (work >= ROW_WORK && clock.now() >= until) return;
+    }
   }
 
   /** Does the work that this turn still has time for. All connections that close in one turn share that

@@ -90,6 +90,24 @@ test("clients that disconnect together share the time of one cleanup step", () =
   expect(server.core.store.rows()).toBe(0);
 });
 
+test.each(["client", "leaf node"])(
+  "a %s that subscribes and reconnects in a loop cannot fill the store",
+  (kind) => {
+    const ROWS_PER_TURN = 4_000;
+    const server = new TestServer();
+    const { cleanup, store } = server.core;
+    const lines = Array.from({ length: ROWS_PER_TURN }, (_, i) => `LS+ s.${i}\r\n`).join("");
+    for (let turn = 0; turn < 20; turn++) {
+      const peer = kind === "client" ? server.client() : server.spoke("edge");
+      peer.sendRaw(kind === "client" ? subscribes(ROWS_PER_TURN) : lines);
+      expect(store.rows()).toBeGreaterThanOrEqual(ROWS_PER_TURN);
+      peer.disconnect();
+      cleanup.step();
+    }
+    expect(store.rows()).toBeLessThan(2 * ROWS_PER_TURN);
+  },
+);
+
 test("gateways receive RS- for the interest of a client that disconnected", () => {
   const server = new TestServer();
   const inbound = server.inbound("B");
