@@ -188,10 +188,13 @@ export class ClientSession extends ProtocolSession {
     this.close(reason, null, true);
   }
 
-  /** Reports whether the subscription gets messages. One that has ended or is denied may stay in the interest
-   *  store for many turns. */
-  isServed(subscription: Subscription): boolean {
-    if (this.closing !== null || subscription.epoch !== this.subscriptions.epoch) return false;
+  /** Reports whether the subscription has ended. It may stay in the interest store for many more turns. */
+  hasEnded(subscription: Subscription): boolean {
+    return this.closing !== null || subscription.epoch !== this.subscriptions.epoch;
+  }
+
+  /** Returns false for a subscription that new permissions deny, and that waits for its removal. */
+  isStillPermitted(subscription: Subscription): boolean {
     return !this.out.hasUncheckedSubscriptions || isPermitted(subscription);
   }
 
@@ -510,7 +513,7 @@ function unsubscribe(session: ClientSession): void {
 }
 
 /** Removes subscriptions that are no longer allowed, and sends an -ERR for each. A client can have millions,
- *  so this may take many turns. Until it is done, isServed() keeps messages from the denied ones. */
+ *  so this may take many turns. Meanwhile, isStillPermitted() keeps messages from the denied ones. */
 function removeDenied(session: ClientSession): void {
   const { out, core } = session;
   if (out.isOpen) return;

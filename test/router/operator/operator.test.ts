@@ -5,9 +5,11 @@ import { createAccount, createOperator } from "@nats-io/nkeys";
 import { signNonce } from "../../../src/access/jwt/nkey.ts";
 import { operatorOf, operatorOfKey } from "../../../src/access/jwt/trust.ts";
 import { SubscribeFilter } from "../../../src/access/permissions/subscribe-filter.ts";
+import { Source } from "../../../src/connection/session/kind.ts";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { NEVER } from "../../../src/lib/clock.ts";
+import { hashBytes, hashStart } from "../../../src/lib/hash.ts";
 import { FETCHES_MAX } from "../../../src/lib/limits.ts";
 import type { ResolverOptions } from "../../../src/router/auth/options.ts";
 import { PLAIN_LINK } from "../../../src/wan/options.ts";
@@ -613,6 +615,26 @@ describe("an updated account JWT", () => {
     using changes = spyOn(peer.session, "changePermissions");
     update(server, second);
     expect([changes.mock.calls.length, checks.mock.calls.length]).toEqual([1, 101]);
+  });
+
+  test("checks a message against new permissions once for all equal subscriptions of a client", async () => {
+    const [red, bob] = await accountAndUser();
+    const server = serverOf([red]);
+    const [peer, publisher] = [comes(server, bob), comes(server, bob)];
+    const count = 20_000;
+    peer.send(...Array.from({ length: count }, (_, sid) => `SUB > ${sid}`), "SUB * denied");
+    update(server, await renewed(red, { default_permissions: { sub: { deny: ["*", "b.>"] } } }));
+    expect(peer.session.out.hasUncheckedSubscriptions).toBe(true);
+    using subscriptions = spyOn(SubscribeFilter.prototype, "allowsSubscription");
+    using messages = spyOn(SubscribeFilter.prototype, "allowsMessage");
+    const { forwarder } = server.core;
+    const receiversOf = (subject: string): number => {
+      const [bytes, { account }] = [Buffer.from(subject), publisher.session];
+      const hash = hashBytes(hashStart(server.core.seed, account), bytes, 0, bytes.length);
+      return forwarder.lookup(account, Source.Local, hash, bytes, 0, bytes.length).plain.length;
+    };
+    expect(["a.a", "a", "b.a"].map(receiversOf)).toEqual([count, 0, 0]);
+    expect(subscriptions.mock.calls.length + messages.mock.calls.length).toBeLessThan(20);
   });
 
   test("still allows clients to respond to the requests that they have already received", async () => {

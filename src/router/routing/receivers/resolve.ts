@@ -43,6 +43,8 @@ interface Work extends SubjectMatch {
   readonly renamed: Map<StreamImport, Uint8Array | null>;
   /** The leaf nodes of importing accounts by their id, once for each subject under which they get it. */
   readonly importedLeafs: Map<number, ImportedLeaf[]>;
+  /** Whether a restricted client may get a subject, by that subject and then by the client and its group. */
+  readonly verdicts: Map<Uint8Array, Map<string, boolean>>;
   /** The holders (kinds of subscribers) that may get the message. */
   readonly receivers: Holders;
   /** This session, and all others of the same origin, are excluded from queue groups. */
@@ -55,7 +57,7 @@ export class Resolver {
   /** The tables of a Work. They are reused, because clearing them is faster than allocating new ones. */
   readonly #tables: Pick<
     Work,
-    "groups" | "leafs" | "routes" | "plainRegions" | "regionGroups" | "renamed" | "importedLeafs"
+    "groups" | "leafs" | "routes" | "plainRegions" | "regionGroups" | "renamed" | "importedLeafs" | "verdicts"
   > = {
     groups: new Map(),
     leafs: new Map(),
@@ -64,6 +66,7 @@ export class Resolver {
     regionGroups: new Map(),
     renamed: new Map(),
     importedLeafs: new Map(),
+    verdicts: new Map(),
   };
   /** True if a stream import renamed the subject being resolved. Other subjects then cannot share its target
    *  set, because the set's recorded permission checks apply to the renamed subject, and would be repeated on
@@ -165,8 +168,9 @@ export class Resolver {
     omitted: Holders = 0,
   ): TargetSet {
     const set = new TargetSet();
-    const { groups, leafs, routes, plainRegions, regionGroups, renamed, importedLeafs } = this.#tables;
-    for (const table of [groups, leafs, routes, plainRegions, regionGroups, renamed, importedLeafs])
+    const tables = this.#tables;
+    const { groups, leafs, routes, plainRegions, regionGroups, renamed, importedLeafs, verdicts } = tables;
+    for (const table of [groups, leafs, routes, plainRegions, regionGroups, renamed, importedLeafs, verdicts])
       if (table.size > 0) table.clear();
     this.core.clashes.restrict(set, account, source, buf, from, to);
     const apart = source === Source.Gateway ? ALL_HOLDERS : COLUMNS.region;
@@ -181,6 +185,7 @@ export class Resolver {
       regionGroups,
       renamed,
       importedLeafs,
+      verdicts,
       receivers: messages & ~omitted & ~(set.isRegionLocal ? apart : 0),
       buf,
       from,
@@ -285,11 +290,16 @@ export class Resolver {
    *  subscription can match denied subjects. */
   #mayReceive(subscription: Subscription, work: Work): boolean {
     const { session, queue } = subscription;
-    if (!session.isServed(subscription)) return false;
+    if (session.hasEnded(subscription)) return false;
     const { out } = session;
     if (out.isOpen) return true;
-    const name = queue === 0 ? null : this.core.queues.bytes(queue);
-    return check(work, (buf, from, to) => out.allowsMessage(buf, from, to, name));
+    // A client can repeat a subscription any number of times, and one check can take thousands of rules.
+    const verdicts = upsert(work.verdicts, work.buf, () => new Map<string, boolean>());
+    return upsert(verdicts, `${session.id} ${this.core.store.rowGroup(subscription.row)}`, () => {
+      const name = queue === 0 ? null : this.core.queues.bytes(queue);
+      if (!session.isStillPermitted(subscription)) return false;
+      return check(work, (buf, from, to) => out.allowsMessage(buf, from, to, name));
+    });
   }
 
   /** Adds a row of an import or internal subscription. */
