@@ -349,11 +349,11 @@ export const MUTATIONS: readonly Mutation[] = [
   {
     what: "the slow path also delivers one message in fifty to the previous message's receiver",
     file: "src/router/routing/delivery/delivery.ts",
-    from: "this.writer.toClient(frame, forClients, subscription);",
-    to: `this.writer.toClient(frame, forClients, subscription);
+    from: "this.#writer.toClient(frame, forClients, subscription);",
+    to: `this.#writer.toClient(frame, forClients, subscription);
     const { previous = subscription } = this;
     if (previous !== subscription && below(this.random, 50) === 0)
-      this.writer.toClient(frame, forClients, previous);
+      this.#writer.toClient(frame, forClients, previous);
     this.previous = subscription;`,
     tests: [MEANING, "gives the same results"],
   },
