@@ -15,6 +15,7 @@ import type { RouteSession } from "../route/session.ts";
 import { IMPORTERS, SHADOWED } from "./imports/shadows.ts";
 import type { RoutingCore } from "./receivers/core.ts";
 import { affectsAccount } from "./receivers/shared-sets.ts";
+import { RoutedWeights } from "./routed-weights.ts";
 import { holderOf, SubscriberCount } from "./subscriber-count.ts";
 
 const NO_PATTERN = new Uint8Array(0);
@@ -28,13 +29,15 @@ export class Propagator implements SharedInterest {
   #length = 0;
   #account = 0;
   #isLoopSubject = false;
+  readonly #routedWeights: RoutedWeights;
   readonly #subscribers: SubscriberCount;
   /** How many rows each importer has in each group that has a match cost. */
   readonly #copyCounts = new Map<string, number>();
   readonly matchBudget: MatchBudget;
 
   constructor(private readonly core: RoutingCore) {
-    this.#subscribers = new SubscriberCount(core);
+    this.#routedWeights = new RoutedWeights(core);
+    this.#subscribers = new SubscriberCount(core, this.#routedWeights);
     this.matchBudget = new MatchBudget(core);
     core.store.onCharge = (account, payer, units) => this.matchBudget.charge(account, payer, units);
   }
@@ -112,6 +115,7 @@ export class Propagator implements SharedInterest {
     const { account, buf, from, to, queue, holder, owner, weight } = interest;
     const { store } = this.core;
     if (queue !== 0) this.core.queues.hold(queue);
+    if (holder === InterestKind.Route) this.#routedWeights.added(row);
     this.#invalidate(account, group, buf, from, to);
     this.core.clashes.interestAdded(account, row, buf, from, to);
     if (holder === InterestKind.Gateway && !this.#isRegionsInterestSent(account)) return;
@@ -134,6 +138,7 @@ export class Propagator implements SharedInterest {
     const node = store.groupNode(group);
     const account = store.nodeAccount(node);
     const queue = store.groupQueue(group);
+    this.#routedWeights.changed(row, -store.rowWeight(row));
     this.core.traffic.shadows.removed(account, row, isSilent);
     this.#copy(node);
     this.#invalidate(account, group, this.#pattern, 0, this.#length);
@@ -181,6 +186,7 @@ export class Propagator implements SharedInterest {
     if (before === weight) return;
     const group = store.rowGroup(row);
     store.setRowWeight(row, weight);
+    this.#routedWeights.changed(row, store.rowWeight(row) - before);
     this.core.traffic.shadows.weightChanged(row, weight);
     const node = store.groupNode(group);
     this.#copy(node);

@@ -7,6 +7,7 @@ import { NEVER } from "../../lib/clock.ts";
 import { COLUMNS, type Holders, hasHolder, RECEIVERS, ROUTED_LEAF } from "../inter-server/receivers.ts";
 import type { RouteSession } from "../route/session.ts";
 import type { RoutingCore } from "./receivers/core.ts";
+import type { RoutedSums, RoutedWeights } from "./routed-weights.ts";
 
 const STORED = Object.values(InterestKind);
 
@@ -31,7 +32,7 @@ export class SubscriberCount {
    *  Thousands of leaf nodes may want one subject, and most peers need only the sum. The maps are replaced
    *  rather than cleared, because clearing a map this often would retain gigabytes until a full garbage
    *  collection. */
-  readonly #byOrigin = Array.from(this.#weights, (): Map<string, number> | null => null);
+  readonly #byOrigin = Array.from(this.#weights, (): ReadonlyMap<string, number> | null => null);
   /** The weight of the queue members that are leaf nodes in importing accounts. */
   #importingLeafs = 0;
   /** The bit mask of the kinds of subscribers that count() found. Usually there is only one. */
@@ -41,8 +42,13 @@ export class SubscriberCount {
   #isLoopSubject = false;
   /** The id of the subscriber that is being removed and must not be counted, or 0 if there is none. */
   #leaving = 0;
+  /** The sums that count() used for the routes, if any. They never include a row that is being removed. */
+  #routed: RoutedSums | undefined;
 
-  constructor(private readonly core: RoutingCore) {}
+  constructor(
+    private readonly core: RoutingCore,
+    private readonly routedWeights: RoutedWeights,
+  ) {}
 
   /** Counts the subscribers of a node of the store, replacing the previous count. `queue` is 0 for plain
    *  subscriptions. The sums are valid until the store changes. */
@@ -56,6 +62,7 @@ export class SubscriberCount {
     for (const holder of LEAFS) this.#byOrigin[holder] = null;
     this.#importingLeafs = 0;
     this.#present = 0;
+    this.#routed = undefined;
     for (const kind of STORED) {
       const group = store.groupOf(node, queue, kind);
       if (group === 0) continue;
@@ -63,15 +70,26 @@ export class SubscriberCount {
       // Each client counts once, and so does a leaf node or an import's copy outside of queue groups.
       const isPlain = queue === 0 && (hasHolder(WITH_ORIGIN, kind) || kind === InterestKind.Import);
       if (kind === InterestKind.Client || isPlain) this.#weights[kind] = store.groupCount(group);
-      else {
+      else if (kind !== InterestKind.Route || !this.#takeSums(group)) {
         for (let row = store.groupFirstRow(group); row !== 0; row = store.nextRow(row))
           this.#add(kind, store.rowOwner(row), store.rowWeight(row));
       }
     }
   }
 
+  #takeSums(group: number): boolean {
+    this.#routed = this.routedWeights.of(group);
+    if (this.#routed === undefined) return false;
+    this.#present |= 1 << ROUTED_LEAF;
+    this.#weights[InterestKind.Route] = this.#routed.clients;
+    this.#weights[ROUTED_LEAF] = this.#routed.leafs;
+    this.#byOrigin[ROUTED_LEAF] = this.#routed.byOrigin;
+    return true;
+  }
+
   /** Subtracts a row that is being removed, but is still in the store. Call it before reading any sum. */
   leaveOut(kind: InterestKind, owner: number, weight: number): void {
+    if (kind === InterestKind.Route && this.#routed !== undefined) return;
     if (kind === InterestKind.Route || hasHolder(WITH_ORIGIN, kind)) this.#leaving = owner;
     this.#add(kind, owner, -weight);
   }
