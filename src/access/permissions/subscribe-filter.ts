@@ -54,10 +54,15 @@ export class SubscribeFilter {
     return queue === null || !named(this.#deny.filter(covering(buf, from, to)), queue);
   }
 
+  /** Whether any entry names a queue group. If none does, all groups get the same answers. */
+  get namesQueues(): boolean {
+    return this.#allow.length + this.#deny.length > 0;
+  }
+
   /** Reports whether an entry with a queue group covers the subject. If none does, allowsSubscription()
    *  gives the same answer for every group as without one. */
   dependsOnQueue(buf: Uint8Array, from: number, to: number): boolean {
-    if (this.#allow.length + this.#deny.length === 0) return false;
+    if (!this.namesQueues) return false;
     const coversSubject = covering(buf, from, to);
     return this.#allow.some(coversSubject) || this.#deny.some(coversSubject);
   }

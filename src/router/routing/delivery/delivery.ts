@@ -4,6 +4,7 @@
 
 import { Crossing, type TrafficMeter } from "../../../access/border/traffic-meter.ts";
 import { allowsNamedSubjects } from "../../../access/permissions/named-subjects.ts";
+import type { SubscribeFilter } from "../../../access/permissions/subscribe-filter.ts";
 import { Kind } from "../../../connection/session/kind.ts";
 import type { ReplyPath } from "../../../connection/session/routed-replies.ts";
 import { SP } from "../../../lib/ascii.ts";
@@ -60,6 +61,9 @@ export class Deliverer {
   readonly #headersForOthers = new TrustedHeaders({ bindsCaller: false });
   readonly #requestInfo = new LeafRequestInfo();
   readonly #regionRequestInfo = new RegionRequestInfo();
+  /** Whether each restricted client may get the current message's stored subject. A client can have any
+   *  number of subscriptions, and one check can take thousands of rules. */
+  readonly #storedVerdicts = new Map<SubscribeFilter, boolean>();
   #listed = new Uint8Array(NAMES_BYTES);
   #writer: MessageWriter;
 
@@ -101,10 +105,11 @@ export class Deliverer {
   ): number {
     const { forServers, replyPath } = views;
     const except = from?.echo === true ? null : from;
+    if (this.#storedVerdicts.size > 0) this.#storedVerdicts.clear();
     let reached = 0;
     for (let i = 0; i < plain.length; i++) {
       const subscription = plain[i]!;
-      if (subscription.session === except || isStoredSubjectDenied(views, subscription)) continue;
+      if (subscription.session === except || this.#isStoredSubjectDenied(views, subscription)) continue;
       this.#toClient(frame, views, subscription);
       reached++;
     }
@@ -120,6 +125,20 @@ export class Deliverer {
     if (routes.length > 0) reached += this.toRoutes(frame, forServers, routes, from, replyPath);
     if (leafs.length > 0) reached += this.toLeafs(frame, forServers, leafs, from, now, replyPath);
     return imports === null ? reached : reached + this.#toImporters(frame, views, imports, from, now);
+  }
+
+  /** @hot Reports whether this is a consumer's message whose stored subject the client may not receive. The
+   *  cached receivers cannot say so, because they depend only on the subject on which the message travels. */
+  #isStoredSubjectDenied(views: MessageViews, { session, queue }: Subscription): boolean {
+    const { out } = session;
+    if (out.isOpen || !hasStoredSubject(views)) return false;
+    const { subjectBuf, subjectFrom, subjectTo } = views.forClients;
+    if (queue !== 0 && out.namesQueues)
+      return !out.allowsStored(subjectBuf, subjectFrom, subjectTo, session.core.queues.bytes(queue));
+    const isAllowed =
+      this.#storedVerdicts.get(out) ?? out.allowsStored(subjectBuf, subjectFrom, subjectTo, null);
+    this.#storedVerdicts.set(out, isAllowed);
+    return !isAllowed;
   }
 
   /** @hot */
@@ -148,7 +167,7 @@ export class Deliverer {
   ): number {
     let reached = 0;
     for (const client of clients) {
-      if (isStoredSubjectDenied(views, client.subscription)) continue;
+      if (this.#isStoredSubjectDenied(views, client.subscription)) continue;
       this.#toImportingClient(frame, views, client);
       reached++;
     }
@@ -182,7 +201,7 @@ export class Deliverer {
       const other = at < members.length ? null : imported![at - members.length]!;
       const member = other === null ? members[at]! : other.subscription;
       if (member.session === except || member.session.egress.full) continue;
-      if (isStoredSubjectDenied(views, member)) continue;
+      if (this.#isStoredSubjectDenied(views, member)) continue;
       if (other === null) this.#toClient(frame, views, member);
       else this.#toImportingClient(frame, views, other);
       return true;
@@ -344,15 +363,6 @@ export class Deliverer {
     }
     return to;
   }
-}
-
-/** @hot Reports whether this is a consumer's message whose stored subject the client may not receive. The
- *  cached receivers cannot say so, because they depend only on the subject on which the message travels. */
-function isStoredSubjectDenied(views: MessageViews, { session, queue }: Subscription): boolean {
-  if (session.out.isOpen || !hasStoredSubject(views)) return false;
-  const { subjectBuf, subjectFrom, subjectTo } = views.forClients;
-  const name = queue === 0 ? null : session.core.queues.bytes(queue);
-  return !session.out.allowsStored(subjectBuf, subjectFrom, subjectTo, name);
 }
 
 /** @hot Returns true, and counts the message as refused, if its reply or headers name a subject that the leaf

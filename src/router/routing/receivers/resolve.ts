@@ -3,6 +3,7 @@
 // of each kind of sender. The result is cached for all senders of a kind, so it may include the sender, which
 // delivery.ts then skips.
 
+import type { SubscribeFilter } from "../../../access/permissions/subscribe-filter.ts";
 import { InterestKind, Kind, Source } from "../../../connection/session/kind.ts";
 import { MatchList } from "../../../interest/store.ts";
 import { rangeEquals } from "../../../lib/bytes.ts";
@@ -43,7 +44,7 @@ interface Work extends SubjectMatch {
   readonly renamed: Map<StreamImport, Uint8Array | null>;
   /** The leaf nodes of importing accounts by their id, once for each subject under which they get it. */
   readonly importedLeafs: Map<number, ImportedLeaf[]>;
-  /** Whether a restricted client may get a subject, by that subject and then by the client and its group. */
+  /** Whether a restricted client may get a subject, by subject and then by client and pattern. */
   readonly verdicts: Map<Uint8Array, Map<string, boolean>>;
   /** The holders (kinds of subscribers) that may get the message. */
   readonly receivers: Holders;
@@ -262,8 +263,7 @@ export class Resolver {
     if (source === undefined || source.session.closing !== null) return;
     const { session, origin } = source;
     const { out } = session;
-    if (!out.isOpen && !check(work, (buf, from, to) => out.allows(buf, afterPrefixes(buf, from, to), to)))
-      return;
+    if (!out.isOpen && !check(work, routeCheck(out))) return;
     const target = upsert(work.routes, session, () => {
       const account = session.share.fieldOf(work.account);
       const { sent } = routes.volumesOf(work.account);
@@ -295,10 +295,12 @@ export class Resolver {
     if (out.isOpen) return true;
     // A client can repeat a subscription any number of times, and one check can take thousands of rules.
     const verdicts = upsert(work.verdicts, work.buf, () => new Map<string, boolean>());
-    return upsert(verdicts, `${session.id} ${this.core.store.rowGroup(subscription.row)}`, () => {
+    const group = this.core.store.rowGroup(subscription.row);
+    const groupOrPattern = out.namesQueues ? group : this.core.store.groupNode(group);
+    return upsert(verdicts, `${session.id} ${groupOrPattern}`, () => {
       const name = queue === 0 ? null : this.core.queues.bytes(queue);
       if (!session.isStillPermitted(subscription)) return false;
-      return check(work, (buf, from, to) => out.allowsMessage(buf, from, to, name));
+      return check(work, clientCheck(out, name));
     });
   }
 
@@ -377,6 +379,15 @@ export class Resolver {
       leafs: [],
     }));
   }
+}
+
+/** A cached set keeps its checks, so they are created where they cannot capture the message's buffer. */
+function clientCheck(out: SubscribeFilter, queue: Uint8Array | null) {
+  return (buf: Uint8Array, from: number, to: number) => out.allowsMessage(buf, from, to, queue);
+}
+
+function routeCheck(out: RouteSession["out"]) {
+  return (buf: Uint8Array, from: number, to: number) => out.allows(buf, afterPrefixes(buf, from, to), to);
 }
 
 function addService({ set, buf, from, to }: Work, service: ServiceImport): void {
