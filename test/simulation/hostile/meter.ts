@@ -29,10 +29,6 @@ function threadMillis(): Millis {
   return (user + system) / 1_000;
 }
 
-function heapBytes(): number {
-  return process.memoryUsage().heapUsed;
-}
-
 export class Meter {
   readonly #startedAt = threadMillis();
   #baseBytes = Number.POSITIVE_INFINITY;
@@ -50,7 +46,7 @@ export class Meter {
   /** Call it before the first attack. The heap's growth counts from here. */
   begin(): void {
     fullGC();
-    this.#baseBytes = heapBytes();
+    this.#baseBytes = this.#heapBytes();
   }
 
   /** `boundBytes` returns by how much the heap may have grown at this moment. */
@@ -84,11 +80,20 @@ export class Meter {
     return this.#sample.millis;
   }
 
+  /** Bun counts a WebAssembly memory twice: once by itself, and once for its buffer. */
+  #heapBytes(): number {
+    const stores = this.#cores.flatMap((core) => (core.isTunnel ? [] : core.store));
+    return stores.reduce(
+      (rest, store) => rest - store["memory"].bytes.length,
+      process.memoryUsage().heapUsed,
+    );
+  }
+
   #checkHeap(checker: HostileChecker, boundBytes: number): void {
-    if (heapBytes() > Math.max(this.#baseBytes + boundBytes, this.#collectsAtBytes)) {
+    if (this.#heapBytes() > Math.max(this.#baseBytes + boundBytes, this.#collectsAtBytes)) {
       fullGC();
-      const grownBytes = heapBytes() - this.#baseBytes;
-      this.#collectsAtBytes = heapBytes() + COLLECTION_BYTES;
+      const grownBytes = this.#heapBytes() - this.#baseBytes;
+      this.#collectsAtBytes = this.#heapBytes() + COLLECTION_BYTES;
       const [grown, bound] = [grownBytes, boundBytes].map((bytes) => Math.round(bytes / MIB));
       if (grownBytes > boundBytes)
         checker.fail("heap", `the heap grew by ${grown} MiB, and may grow by ${bound}`);
