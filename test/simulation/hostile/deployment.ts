@@ -5,6 +5,8 @@ import type { Session } from "../../../src/connection/session/session.ts";
 import { type Millis, NEVER } from "../../../src/lib/clock.ts";
 import { SHARED_PEERS_MAX } from "../../../src/lib/limits.ts";
 import { errorText } from "../../../src/lib/unexpected.ts";
+import { GatewayInbound } from "../../../src/router/gateway/inbound.ts";
+import { GatewayOutbound } from "../../../src/router/gateway/outbound.ts";
 import { LeafSession } from "../../../src/router/leaf/session.ts";
 import { Draw } from "../../lab/draw.ts";
 import { Deployment } from "../deployment.ts";
@@ -181,7 +183,9 @@ export class HostileDeployment extends Deployment {
     for (const step of this.trial.steps) clock.after(step.at, () => this.#take(step));
     this.pass(TRAFFIC_MILLIS + Math.max(...this.responseMillis) + TRANSIT_MILLIS);
     for (const client of this.clients) client.ping();
-    const isExcused = (message: Message, receiver: string): boolean => this.#isExcused(message, receiver);
+    const reopened = [...sessions].filter(([session]) => wasReopenedForRules(session));
+    const isExcused = (message: Message, receiver: string): boolean =>
+      this.#isExcused(message, receiver, reopened.length > 0);
     const isBusy = (): boolean =>
       checker.missing(isExcused).length > 0 ||
       this.clients.some(({ isSilent }) => isSilent) ||
@@ -192,9 +196,14 @@ export class HostileDeployment extends Deployment {
     this.owedCount = checker.checkArrivals(isExcused);
     for (const { name, isSilent } of this.clients)
       if (isSilent) checker.fail("silent", `${name} got no PONG`);
-    for (const [{ name, closing, kind }, host] of sessions)
+    for (const [session, host] of sessions) {
+      const { name, closing, kind, remote } = session;
+      const isOtherEnd = (dialed: Session, dialer: string): boolean =>
+        session instanceof GatewayInbound && host === dialed.remote.ip && remote.ip === dialer;
+      if (reopened.some(([dialed, dialer]) => dialed === session || isOtherEnd(dialed, dialer))) continue;
       if (closing !== null && (kind === Kind.Leaf || !this.#mayPauseRegions))
         checker.fail("closed", `${host} closed ${name}: ${JSON.stringify(closing)}`);
+    }
   }
 
   #take(step: Step): void {
@@ -286,7 +295,7 @@ export class HostileDeployment extends Deployment {
   }
 
   /** All reasons for which a message may be lost. */
-  #isExcused({ from, at, request }: Message, receiver: string): boolean {
+  #isExcused({ from, at, request }: Message, receiver: string, hasReopened: boolean): boolean {
     const regions = [from, receiver.split(" ")[0]];
     if (this.#mayPauseRegions && from !== "east" && regions[1] === "east") return true;
     return this.trial.steps.some((step) => {
@@ -294,9 +303,18 @@ export class HostileDeployment extends Deployment {
       const overlaps = (millis: Millis): boolean =>
         at + TRANSIT_MILLIS > start && (request?.at ?? at) < start + millis;
       if (step.name === "restart") return regions.includes("eu") && overlaps(DOWN_MILLIS + RECOVERY_MILLIS);
+      if (step.name === "reload")
+        return hasReopened && regions[0] !== regions[1] && overlaps(RECOVERY_MILLIS);
       if (step.name === "yield") return regions.includes("east") && overlaps(FAILOVER_MILLIS);
       const harmsItself = "role" in step && !CAREFUL_ATTACKS.some((name) => name === step.name);
       return harmsItself && regions.includes(HOSTILE) && overlaps(NEVER);
     });
   }
+}
+
+/** Whether a reload has closed this gateway because the interest that the old rules denied had no room.
+ *  Source: "What still reconnects" in decision 57. */
+function wasReopenedForRules(session: Session): boolean {
+  if (!(session instanceof GatewayOutbound)) return false;
+  return session.closing === "Configuration Changed" && session.memory.forgotten.size > 0;
 }
