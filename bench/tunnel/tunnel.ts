@@ -20,7 +20,6 @@ import { LOST_REGION_CASES, OUTAGE_CASES } from "./outages.ts";
 import { PAUSE_CASES } from "./pauses.ts";
 import { ROUND_TRIP_MILLIS, SERVER_COUNT } from "./regions.ts";
 import { REST_CASE } from "./rest.ts";
-import { SURVEY_CASES } from "./survey.ts";
 import { TRANSFER_CASES } from "./transfers.ts";
 import { UPGRADE_CASES } from "./upgrade.ts";
 import { WAN_BYTES_CASES } from "./wan-bytes.ts";
@@ -38,7 +37,6 @@ const CASES: readonly Case[] = [
   ...UPGRADE_CASES,
   ...PAUSE_CASES,
   ...IDLE_PEER_CASES,
-  ...SURVEY_CASES,
   COST_CASE,
   REST_CASE,
 ];

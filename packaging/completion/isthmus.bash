@@ -9,12 +9,11 @@ _isthmus() {
   local current=${COMP_WORDS[COMP_CWORD]} previous=${COMP_WORDS[COMP_CWORD-1]} words
   COMPREPLY=()
   case $previous in
-    -c|--config|-P|--pid|--admin|--ports_file_dir|-l|--log|--nats-server|--html|--creds|--nkey|--tlscert|--tlskey|--tlsca|--nats-conf|--write|--certificates|-o|--output|--from|--to-creds|--to-nkey|--from-tlscert|--to-tlscert|--from-tlskey|--to-tlskey|--from-tlsca|--to-tlsca) _isthmus_files; return ;;
+    -c|--config|-P|--pid|--admin|--ports_file_dir|-l|--log|--nats-server|--nats-conf|--write|--certificates|-o|--output|--from|--html|--creds|--to-creds|--nkey|--to-nkey|--tlscert|--from-tlscert|--to-tlscert|--tlskey|--from-tlskey|--to-tlskey|--tlsca|--from-tlsca|--to-tlsca) _isthmus_files; return ;;
     -a|--net|--addr|-p|--port|-n|--name|--server_name|-m|--http_port|-ms|--https_port|--box|--pair|-sl|--signal|--log_size_limit) return ;;
   esac
   case ${COMP_WORDS[1]} in
     demo) words="--nats-server -h --help" ;;
-    survey) words="--context -s --server --sample --seconds --price --html --json --all --user --password --token --creds --nkey --jwt --seed --tlscert --tlskey --tlsca --tlsfirst -h --help" ;;
     tunnel) words="run enable disable prepare --nats-conf --write -c --config --loopback-port -t --json -P --pid -m --http_port --admin -l --log -D --debug -h --help --unit --timeout --dry-run -y --yes" ;;
     status) words="--all --server --price --json --admin --box --pair --url -h --help" ;;
     dismiss) words="--json --admin --box --pair -h --help" ;;
@@ -33,7 +32,7 @@ _isthmus() {
     log-level) words="--json --admin --box --pair -h --help" ;;
     yield) words="--force --json --admin --box --pair -h --help" ;;
     *) words="-c --config -t -a --net --addr -p --port -n --name --server_name -P --pid -m --http_port -ms --https_port --admin --box --pair -sl --signal --ports_file_dir -l --log --log_size_limit -T --logtime -D --debug -V --trace -VV -DV -DVV -v --version -h --help"
-      if [ "$COMP_CWORD" = 1 ]; then words="demo survey tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield $words"; fi ;;
+      if [ "$COMP_CWORD" = 1 ]; then words="demo tunnel status dismiss check import plan explain healthcheck traffic tap bench diag reload drain kick log-level yield $words"; fi ;;
   esac
   COMPREPLY=($(compgen -W "$words" -- "$current"))
   if [ ${#COMPREPLY[@]} = 0 ]; then _isthmus_files; fi

@@ -3,8 +3,8 @@
 import { writeFileSync } from "node:fs";
 import { flagOf, LOGIN, loginOf, overridden, splitUrls, TLS_FIRST } from "./client-login.ts";
 import { CommandError, type Flag, type Invocation } from "./command.ts";
+import type { LoadEnd } from "./load/endpoint.ts";
 import { CHILD_VARIABLE } from "./load/generator.ts";
-import type { LoadEnd } from "./load/generator-process.ts";
 import type { LoadPlan } from "./load/measure.ts";
 import type { Workload } from "./load/report.ts";
 import { checkWritable, type Out } from "./output.ts";

@@ -16,7 +16,6 @@ import { plan } from "./plan.ts";
 import { SERVER_FLAGS, serve } from "./serve.ts";
 import { ServerClient } from "./server-client.ts";
 import { status } from "./status.ts";
-import { SURVEY } from "./survey.ts";
 import { tap } from "./tap.ts";
 import { traffic } from "./traffic.ts";
 import { TUNNEL_RUN_FLAGS, tunnelRun } from "./tunnel-run.ts";
@@ -61,7 +60,6 @@ const SUPER_CLUSTER_FLAGS: readonly Flag[] = [
 export const COMMANDS: Readonly<Record<string, Command>> = {
   "": { help: "Run the server", words: [], flags: SERVER_FLAGS, run: serve },
   demo: DEMO,
-  survey: SURVEY,
   "tunnel run": {
     help: "Run a tunnel for this host's nats-server in the foreground",
     words: [],

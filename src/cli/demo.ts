@@ -110,10 +110,6 @@ in another terminal.`);
 The ${name}: http://${dashboard}/ui/
   ${program} status --url http://${dashboard}
   ${program} traffic --url http://${dashboard}`);
-  if (real === null) return;
-  say(`
-The plain gateways, which now carry only the shop's light load:
-  ${program} survey --seconds 5 -s ${sides.plain.urlOf("east", "SYS")}`);
 }
 
 async function showBox(kind: ServerKind, ports: FreePorts, say: Say): Promise<GatewayBox> {

@@ -163,7 +163,7 @@ export class ServerClient {
     const why = this.#isGuessed
       ? this.#notFoundText(other)
       : `${other}; use Isthmus's monitoring port, not a nats-server's`;
-    throw new CommandError(`${why}\nFor nats-servers without Isthmus, run isthmus survey.`, EXIT_UNREACHABLE);
+    throw new CommandError(why, EXIT_UNREACHABLE);
   }
 
   /** Lists every place that was tried. `portProblem` describes what happened at the default address. */

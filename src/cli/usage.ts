@@ -14,7 +14,7 @@ Usage: isthmus <command> [options]
 
 /** The names of the commands, grouped by task. */
 const TASKS: Readonly<Record<string, readonly string[]>> = {
-  "Evaluate Isthmus": ["demo", "survey", "bench"],
+  "Evaluate Isthmus": ["demo", "bench"],
   "Set up a tunnel": ["tunnel enable", "tunnel disable", "tunnel run", "tunnel prepare"],
   Configure: ["import", "check", "plan", "reload"],
   "Monitor and troubleshoot": ["status", "traffic", "explain", "tap", "healthcheck", "diag"],

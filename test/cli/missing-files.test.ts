@@ -31,7 +31,7 @@ test.each([
   ["PID file", ["--signal", `reload=${MISSING}`]],
   ...["--creds", "--nkey", "--tlsca"].map((flag): [string, string[]] => [
     `file of ${flag}`,
-    ["survey", "--server", "nats://127.0.0.1:1", flag, MISSING],
+    ["bench", "--from", "127.0.0.1:1", "--to", "127.0.0.1:1", flag, MISSING],
   ]),
 ])("the error for a missing %s gives its resolved path", async (_, words) => {
   const { exitCode, stdout, stderr } = await commandLine(words);

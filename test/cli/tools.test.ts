@@ -155,8 +155,6 @@ describe("Isthmus", () => {
     expect(await new ServerClient({}, url).get("/healthz").catch(String)).toContain("is not Isthmus");
     expect(await new ServerClient({ url }).get("/healthz")).toEqual({});
     other.reload({ fetch: () => new Response("404 page not found", { status: 404 }) });
-    expect(await new ServerClient({ url }).get("/statusz").catch(String)).toMatch(
-      /is not Isthmus.*run isthmus survey/s,
-    );
+    expect(await new ServerClient({ url }).get("/statusz").catch(String)).toMatch(/is not Isthmus/);
   });
 });

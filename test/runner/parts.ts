@@ -72,11 +72,9 @@ const LONGEST = [
   "test/interop/tunnel/failover.test.ts",
   "test/interop/attacks/differential/differential.test.ts",
   "test/packaging/pages.test.ts",
-  "test/interop/survey/survey.test.ts",
   "test/interop/sidecar/imports.test.ts",
   "test/interop/dashboard/page.test.ts",
   "test/interop/tunnel/host.test.ts",
-  "test/interop/survey/streams.test.ts",
 ];
 
 const isSample = matching("test/interop/{delivery/delivery,dashboard/live}.test.ts");

@@ -49,10 +49,6 @@ export class Comparison {
 
   private constructor(private readonly sides: readonly Side[]) {}
 
-  get plain(): SuperCluster {
-    return this.sides[0]!.cluster;
-  }
-
   /** The monitoring address of east's tunnel. */
   get dashboard(): string {
     return this.sides[1]!.cluster.dashboard!;

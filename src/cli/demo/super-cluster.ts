@@ -67,11 +67,6 @@ export class SuperCluster {
     private readonly clientHosts: Readonly<Record<RegionName, Host>>,
   ) {}
 
-  /** The URL with which a client of this account logs in. */
-  urlOf(region: RegionName, account: Account): string {
-    return `nats://${USERS[account]}:${USERS[account]}@${this.clientHosts[region].clients}`;
-  }
-
   connect(region: RegionName, account: Account): Promise<NatsConnection> {
     return connectAs(USERS[account], this.clientHosts[region].clients);
   }

@@ -32,21 +32,12 @@ export interface ClientLogin {
   readonly tlsfirst?: string;
 }
 
-/** The connection settings that differ between commands. */
-export interface EndpointUse {
-  /** The name of the client, which the server shows. */
-  readonly name: string;
-  /** The advice to add to the error if a subject is denied. */
-  readonly ifDenied: string;
-  /** The advice to add to the error if an option asks for TLS, but the server does not offer it. */
-  readonly ifNoTls?: string;
-  /** What precedes the names of this endpoint's own TLS options, such as "from-" in --from-tlsca. */
-  readonly tlsFlagPrefix?: string;
-  /** Whether to redial, for up to 20 s, if the connection is lost. */
-  readonly reconnect: boolean;
-  /** Further addresses to redial. They must have the same scheme and credentials as the first one. */
-  readonly fallbacks?: readonly string[];
-  readonly inboxPrefix?: string | undefined;
+/** One end of a load test. */
+export interface LoadEnd {
+  readonly flag: "from" | "to";
+  /** The servers, in the order in which they are tried. */
+  readonly urls: readonly string[];
+  readonly login: ClientLogin;
 }
 
 export interface Endpoint {
@@ -66,16 +57,15 @@ export interface Endpoint {
 const FAILOVER = { noRandomize: true, pingInterval: 2000, timeout: 2000 };
 
 /**
- * Connects to `address`: `[scheme://][user:password@]host[:port]`. Credentials in the URL override those in
- * `flags`. Throws an Error that names the endpoint, the cause and the flags to check.
+ * Connects to one end, whose URLs have the form `[scheme://][user:password@]host[:port]`. With several URLs,
+ * it redials them for up to 20 s if the connection is lost. Credentials in the URL override those of the
+ * flags. Throws an Error that names the endpoint, the cause and the flags to check.
  */
-export async function openEndpoint(
-  address: string,
-  flags: ClientLogin,
+export async function openEnd(
+  { flag, urls, login: flags }: LoadEnd,
   timeoutMillis: number,
-  use: EndpointUse,
 ): Promise<Endpoint> {
-  const [url, fallbacks] = [urlOf(address), (use.fallbacks ?? []).map(urlOf)];
+  const [url, fallbacks] = [urlOf(urls[0]!), urls.slice(1).map(urlOf)];
   if (
     fallbacks.some((other) =>
       (["protocol", "username", "password"] as const).some((key) => other[key] !== url[key]),
@@ -89,18 +79,17 @@ export async function openEndpoint(
   if (isWebSocket && (flags.tlsca ?? flags.tlscert ?? flags.tlskey ?? flags.tlsfirst) !== undefined) {
     throw new Error(
       `the TLS options are not supported for ${name}; use the server's client port with tls://, ` +
-        "or remove them from the command, the environment and the NATS context",
+        "or remove them from the command and the environment",
     );
   }
   try {
     const [user, password] = [url.username, url.password].map(decodeURIComponent);
     const options = {
       servers: [url, ...fallbacks].map(nameOf),
-      name: use.name,
+      name: "isthmus bench",
       authenticator: authenticatorsOf(user ? { user, ...(password ? { password } : {}) } : flags),
       timeout: timeoutMillis,
-      reconnect: use.reconnect,
-      ...(use.inboxPrefix === undefined ? {} : { inboxPrefix: use.inboxPrefix }),
+      reconnect: fallbacks.length > 0,
       ...(fallbacks.length === 0 ? {} : FAILOVER),
       ignoreClusterUpdates: true,
     };
@@ -108,11 +97,11 @@ export async function openEndpoint(
       ? await wsconnect(options)
       : await connect({ ...options, ...tlsOf(flags, url.protocol === "tls:") });
     const reconnects: Endpoint["reconnects"] = [];
-    const failure = failureOf({ name, connection, reconnects }, use.ifDenied);
+    const failure = failureOf({ name, connection, reconnects });
     failure.catch(() => {});
     return { name, connection, failure, reconnects };
   } catch (error) {
-    throw new Error(connectProblem(name, error, use));
+    throw new Error(connectProblem(name, error, flag));
   }
 }
 
@@ -173,20 +162,24 @@ function tlsOf({ tlscert, tlskey, tlsca, tlsfirst }: ClientLogin, isRequired: bo
   return isRequired || Object.keys(tls).length > 0 ? { tls } : {};
 }
 
-function connectProblem(name: string, error: unknown, { ifNoTls, tlsFlagPrefix = "" }: EndpointUse): string {
+function connectProblem(name: string, error: unknown, flag: LoadEnd["flag"]): string {
   const { message = "connection closed", code = "" } = (error ?? {}) as { message?: string; code?: string };
   if (error instanceof errors.AuthorizationError || error instanceof errors.UserAuthenticationExpiredError) {
     return `${name} refused the login (${message}); check --user and --password, --token, --creds or --nkey`;
   }
   if (error instanceof ConfigurationError) return `cannot read a file for ${name}: ${message}`;
   if (message === "server does not support 'tls'") {
-    const advice = name.startsWith("tls:") ? "check the port, or use nats://" : ifNoTls;
-    return `${name} does not offer TLS; ${advice ?? "check the port, or leave out the TLS options"}`;
+    if (name.startsWith("tls:")) return `${name} does not offer TLS; check the port, or use nats://`;
+    return (
+      `${name} does not offer TLS; to use TLS only for the other server, write its options as in ` +
+      `--${flag === "to" ? "from" : "to"}-tlsca, because --tlsca, --tlscert, --tlskey, --tlsfirst and their ` +
+      "environment variables apply to both"
+    );
   }
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
     return `TLS with ${name} failed (${message}); the URL's host must be a name or address in the server's certificate`;
   }
-  const tls = `--${tlsFlagPrefix}tls`;
+  const tls = `--${flag}-tls`;
   if (/cert|tls|ssl/i.test(`${code} ${message}`)) {
     return `TLS with ${name} failed (${message}); check ${tls}ca, ${tls}cert, ${tls}key and ${tls}first`;
   }
@@ -200,10 +193,7 @@ function connectProblem(name: string, error: unknown, { ifNoTls, tlsFlagPrefix =
   return `cannot connect to ${name} (${message}); check that this is a NATS server's client port`;
 }
 
-async function failureOf(
-  { name, connection, reconnects }: Omit<Endpoint, "failure">,
-  ifDenied: string,
-): Promise<never> {
+async function failureOf({ name, connection, reconnects }: Omit<Endpoint, "failure">): Promise<never> {
   for await (const status of connection.status()) {
     if (status.type === "reconnect")
       reconnects.push({ server: connection.info?.server_name ?? status.server, at: performance.now() });
@@ -211,7 +201,7 @@ async function failureOf(
     const { operation, subject } = status.error;
     throw new Error(
       `${name} does not allow this user to ${operation === "publish" ? "publish" : "subscribe"} to ` +
-        `${subject}; ${ifDenied}`,
+        `${subject}; allow it, or choose other subjects with --subject and --inbox-prefix`,
     );
   }
   const error = await connection.closed();

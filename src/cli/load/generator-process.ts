@@ -1,16 +1,8 @@
 // One process of the load generator. It has its own pair of connections, and takes orders from its parent.
 
-import { type ClientLogin, type Endpoint, openEndpoint } from "./endpoint.ts";
+import { type Endpoint, type LoadEnd, openEnd } from "./endpoint.ts";
 import { LoadTest, type Measurement, randomText } from "./load-test.ts";
 import type { Workload } from "./report.ts";
-
-/** One end of a load test. */
-export interface LoadEnd {
-  readonly flag: "from" | "to";
-  /** The servers, in the order in which they are tried. */
-  readonly urls: readonly string[];
-  readonly login: ClientLogin;
-}
 
 export type LoadEnds = readonly [from: LoadEnd, to: LoadEnd];
 
@@ -24,20 +16,6 @@ export type GeneratorAnswer =
   | { readonly type: "ready" }
   | { readonly type: "measured"; readonly measurement: Measurement }
   | { readonly type: "failed"; readonly message: string };
-
-/** Connects to one end. With several URLs, the connection fails over between them. */
-export function openEnd({ flag, urls, login }: LoadEnd, timeoutMillis: number): Promise<Endpoint> {
-  return openEndpoint(urls[0]!, login, timeoutMillis, {
-    name: "isthmus bench",
-    ifDenied: "allow it, or choose other subjects with --subject and --inbox-prefix",
-    ifNoTls:
-      `to use TLS only for the other server, write its options as in --${flag === "to" ? "from" : "to"}-tlsca, ` +
-      "because --tlsca, --tlscert, --tlskey, --tlsfirst and their environment variables apply to both",
-    tlsFlagPrefix: `${flag}-`,
-    reconnect: urls.length > 1,
-    fallbacks: urls.slice(1),
-  });
-}
 
 /** Resolves when the parent has gone, however it ended. */
 export function serveParent(): Promise<void> {

@@ -2,8 +2,9 @@
 
 import { availableParallelism, cpus } from "node:os";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
+import { type LoadEnd, openEnd } from "./endpoint.ts";
 import { LoadGenerator } from "./generator.ts";
-import { type LoadEnd, type LoadEnds, openEnd } from "./generator-process.ts";
+import type { LoadEnds } from "./generator-process.ts";
 import { SIZE_BYTES_MIN } from "./load-test.ts";
 import { ServerMonitor } from "./monitor.ts";
 import { problemsOf } from "./render.ts";

@@ -3,7 +3,6 @@
 // link-input.ts.
 
 import { type Millis, NEVER } from "../../lib/clock.ts";
-import { overheadOf, TLS_RECORD } from "../../lib/wire-overhead.ts";
 import { BatchWindow } from "../../wan/queueing/batch-window.ts";
 import { type Egress, OFFERED_BYTES_MAX } from "../../wan/queueing/egress.ts";
 import { isSlowFlush, type OutputBudget } from "../../wan/queueing/output-budget.ts";
@@ -22,6 +21,9 @@ import type { InputReceiver } from "./input-stages.ts";
 import { LinkInput } from "./link-input.ts";
 import type { TcpConnection } from "./tcp-connection.ts";
 import { closeInOrder, type Transport } from "./transport.ts";
+
+/** Source: RFC 8446 §5.2, with a tag of 16 bytes. */
+const TLS_RECORD = { bytesMax: 16_384, overheadBytes: 22 } as const;
 
 /** A resumable link, as seen by the connection that carries it. Such a connection has no session of its own:
  *  it passes its input to the resumable link, which may outlive it. */
@@ -139,7 +141,7 @@ export class Link extends LinkInput implements SessionLink {
 
   /** Returns the number of bytes that TLS adds to a write of this length. */
   tlsBytesOf(length: number): number {
-    return this.tls === null ? 0 : overheadOf(TLS_RECORD, length);
+    return this.tls === null ? 0 : TLS_RECORD.overheadBytes * Math.ceil(length / TLS_RECORD.bytesMax);
   }
 
   /** Called when the socket has room again after a partial write. */

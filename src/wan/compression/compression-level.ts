@@ -11,7 +11,7 @@ const HIGH_LEVEL = 9;
 
 /** With `auto`, links with a shorter round trip are not compressed unless their traffic is billed by
  *  volume. */
-export const NEAR_MILLIS: Millis = 5;
+const NEAR_MILLIS: Millis = 5;
 /** A link is congested once it has accepted no more bytes for this long. Shorter waits are only bursts. */
 const CONGESTED_MILLIS: Millis = 500;
 /** How long a link still counts as congested after it has recovered, and how long the level stays low after a

@@ -27,6 +27,7 @@ const folders = ["HOME", "TMPDIR", "STATE_DIRECTORY"].map((name) => `${name}=${e
 const DEMO = [join(dir, "isthmus"), "demo"];
 const SIMULATED = ["env", "-i", ...folders, `PATH=${empty}`, ...DEMO];
 const REAL = findingOnPath(natsServer);
+const LAST_LINE = /^The tunnels: .* traffic --url /ms;
 const DASHBOARD_PORT = 8231;
 /** If this cannot listen, something else has the port. */
 const squatter = createServer().on("error", () => {});
@@ -81,8 +82,8 @@ beforeAll(async () => {
   const found = findNatsServer("2.15");
   if (found !== undefined) symlinkSync(found.path, natsServer);
   // One demo at a time, so that each has the processor to itself while it measures.
-  demos.simulated = await start(SIMULATED, /^The tunnels: .* traffic --url /ms);
-  if (found !== undefined) demos.real = await start(REAL, / survey --seconds /);
+  demos.simulated = await start(SIMULATED, LAST_LINE);
+  if (found !== undefined) demos.real = await start(REAL, LAST_LINE);
 }, 480_000);
 afterAll(async () => {
   await Promise.all(Object.values(demos).map((demo) => demo.stop()));
@@ -90,7 +91,7 @@ afterAll(async () => {
   rmSync(dir, { recursive: true, force: true });
 });
 
-function testScenes(kind: keyof typeof demos, transfer: string, moreCommands: unknown[]): void {
+function testScenes(kind: keyof typeof demos, transfer: string): void {
   test("orders from the edge cross the box only while west has a subscriber", () => {
     // Each row has the orders that crossed, that were published, and that the warehouse received.
     expect(rowsOf(demos[kind], "subscribes")).toEqual([
@@ -156,13 +157,12 @@ function testScenes(kind: keyof typeof demos, transfer: string, moreCommands: un
       [0, expect.stringMatching(/^to west +SHOP +orders\.created +sent /m)],
       [0, expect.stringMatching(/^east → west +in time/m)],
       [0, expect.stringMatching(/^east → west +SHOP +orders\.created +sent /m)],
-      ...moreCommands,
     ]);
   });
 }
 
 describe("without a nats-server on the PATH", () => {
-  testScenes("simulated", "JSON in one burst of messages.", []);
+  testScenes("simulated", "JSON in one burst of messages.");
 
   test("it says that it simulates nats-server, and why", async () => {
     await eventually(() =>
@@ -220,7 +220,7 @@ describe("with an unsupported nats-server", () => {
 });
 
 describeUnless(whyMissing("2.15"), "with a nats-server on the PATH", () => {
-  testScenes("real", "JSON with a JetStream mirror.", [[0, expect.stringMatching(/east → west/)]]);
+  testScenes("real", "JSON with a JetStream mirror.");
 
   test("it runs that server, and says so", async () => {
     const { version } = findNatsServer("2.15")!;
