@@ -73,7 +73,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     help: "Show all regions and their problems; exit with 1 if there is a problem",
     words: [],
     flags: [
-      { names: ["--all"], help: "Show all problems, links and servers (default: one screen)" },
+      { names: ["--all"], help: "Show all problems, links and servers (default on a terminal: one screen)" },
       ...SUPER_CLUSTER_FLAGS,
       ...SOCKET_OR_PORT_FLAGS,
     ],
@@ -183,7 +183,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
         takes: "column",
         help: `Sort by ${TRAFFIC_SORTS.join(", ")}`,
       },
-      { names: ["--limit"], ...COUNT, help: "Number of rows (default: one screen)" },
+      { names: ["--limit"], ...COUNT, help: "Number of rows (default on a terminal: one screen)" },
       { names: ["--all"], help: "Show all rows" },
       ...SUPER_CLUSTER_FLAGS,
       WATCH,

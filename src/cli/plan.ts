@@ -8,6 +8,7 @@ import type { RuleTrial } from "../monitoring/api/shapes/rule-trial.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import { trialLines } from "./rule-trial.ts";
+import { screenOf } from "./screen.ts";
 import { ServerClient } from "./server-client.ts";
 
 interface Planned extends Pick<AppliedPlan, "changes" | "new_warnings"> {
@@ -29,7 +30,7 @@ export async function plan(invocation: Invocation, out: Out): Promise<number> {
   else {
     out.lines(changes.length === 0 ? ["no changes"] : changes.map(planLine), false);
     out.lines(new_warnings?.map(formatDiagnostic) ?? [], false);
-    if (traffic !== undefined) out.lines(trialLines(traffic), false);
+    if (traffic !== undefined) out.lines(trialLines(traffic, screenOf(process.stdout).columns), false);
     if (needsRestart) out.line("A reload would reject this configuration; restart the server to apply it.");
   }
   return needsRestart ? EXIT_REFUSED : 0;

@@ -11,12 +11,12 @@ import {
   uncountedText,
 } from "../monitoring/api/traffic.ts";
 import { table } from "./output.ts";
-import { truncate } from "./screen.ts";
+import { limitFor, truncate } from "./screen.ts";
 
-/** Number of rows that each list shows. */
+/** Number of rows that each list shows on a terminal. */
 const ROWS_MAX = 10;
 
-/** Longer names and patterns are truncated. */
+/** Longer names and patterns are truncated on a terminal. */
 const CELL_COLUMNS_MAX = 56;
 
 const UNCERTAINTIES: Readonly<Record<Uncertainty, string>> = {
@@ -31,7 +31,7 @@ const NOT_TRIED =
 const NOT_KNOWN =
   "Not known: traffic never sent because rules withheld interest, and whether anyone wants denied messages.";
 
-export function trialLines(trial: RuleTrial): string[] {
+export function trialLines(trial: RuleTrial, columns: number): string[] {
   const { enabled, server_name: name, messages, stopped, allowed } = trial;
   if (!enabled) return ["", `The new rules were not tried: ${COUNTING_IS_OFF}.`];
   const place = trial.tunnels === undefined ? name : `${many(trial.tunnels, "tunnel")} of this region`;
@@ -45,14 +45,19 @@ export function trialLines(trial: RuleTrial): string[] {
   return [
     "",
     `The new rules were tried on ${tried}${isHarmless ? ", and change nothing for them" : ""}.`,
-    ...listLines("stop", stopped, trial),
-    ...listLines("newly allow", allowed, trial),
+    ...listLines("stop", stopped, trial, columns),
+    ...listLines("newly allow", allowed, trial, columns),
     ...(notes.length === 0 ? [] : ["", ...notes]),
   ];
 }
 
 /** Lists the rows that the new rules certainly affect, and then the rows that they may affect. */
-function listLines(verb: string, rows: readonly TriedRow[], { seconds }: RuleTrial): string[] {
+function listLines(
+  verb: string,
+  rows: readonly TriedRow[],
+  { seconds }: RuleTrial,
+  columns: number,
+): string[] {
   const rate = (amount: number): number => amount / Math.max(1, seconds);
   const cellsOf = (row: TriedRow): string[] => [
     ...[linkText(row), row.account, patternText(row)],
@@ -62,10 +67,10 @@ function listLines(verb: string, rows: readonly TriedRow[], { seconds }: RuleTri
   return [...Map.groupBy(rows, ({ unsure }) => unsure === undefined)].flatMap(([isCertain, group]) => {
     const { messages } = sumOfVolumes(group);
     const amount = `${many(messages, "message")} (${rateText(rate(messages))})`;
-    const shown = group.slice(0, ROWS_MAX);
+    const shown = group.slice(0, limitFor(columns, ROWS_MAX));
     const [head, ...lines] = table([
       heads,
-      ...shown.map((row) => cellsOf(row).map((text) => truncate(text, CELL_COLUMNS_MAX))),
+      ...shown.map((row) => cellsOf(row).map((text) => truncate(text, limitFor(columns, CELL_COLUMNS_MAX)))),
     ]);
     const more = group.length - shown.length;
     return [

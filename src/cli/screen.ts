@@ -1,4 +1,4 @@
-// Fits the output of `status` and `traffic` to one screen.
+// Fits the output of `status` and `traffic` to a terminal's screen.
 
 import { printable } from "../lib/printable.ts";
 import { table } from "./output.ts";
@@ -12,10 +12,12 @@ export interface Screen {
 /** A cell is never truncated below this width, even if the table is then too wide. */
 const CELL_COLUMNS_MIN = 10;
 
-/**
- * Returns the terminal's size, minus one row for the prompt. A smaller terminal or a pipe counts as 80 by 24.
- */
-export function screenOf({ columns = 0, rows = 0 }: Partial<Screen>): Screen {
+/** Stands for a pipe or a file, in which nothing is left out, truncated or wrapped. */
+const UNLIMITED = Number.POSITIVE_INFINITY;
+
+/** Returns the terminal's size, minus one row for the prompt. A smaller terminal counts as 80 by 24. */
+export function screenOf({ isTTY, columns = 0, rows = 0 }: Partial<Screen & { isTTY: boolean }>): Screen {
+  if (!isTTY) return { columns: UNLIMITED, rows: UNLIMITED };
   return { columns: Math.max(80, columns), rows: Math.max(24, rows) - 1 };
 }
 
@@ -28,6 +30,11 @@ export function largestFitting(rows: number, limitMax: number, draw: (limit: num
     const lines = draw(limit);
     if (lines.length <= rows || limit <= 1) return lines;
   }
+}
+
+/** Returns the number of entries of a list to show: `limit` on a terminal, and otherwise all of them. */
+export function limitFor(columns: number, limit: number): number {
+  return columns === UNLIMITED ? UNLIMITED : limit;
 }
 
 /** Escapes the text, and truncates it with an ellipsis to `columns`. */

@@ -26,7 +26,7 @@ import type {
 import { deliveryText, findingsText, unreportedRegions } from "../monitoring/api/status.ts";
 import { costText } from "../monitoring/api/traffic.ts";
 import { table } from "./output.ts";
-import { narrowTable, wrapped } from "./screen.ts";
+import { limitFor, narrowTable, wrapped } from "./screen.ts";
 
 /** With more links than this, the first screen has a row for each region instead. */
 const LINKS_MAX = 6;
@@ -64,7 +64,7 @@ function lossHeadline(losses: readonly RegionLoss[]): string {
 /** Lists the servers of our cluster and counts the edge servers. `isWhole` adds the servers of the other
  *  regions, and each absent edge server. */
 function knownServerLines({ regions, edges }: Statusz, columns: number, isWhole: boolean): string[] {
-  const shownMax = isWhole ? Number.POSITIVE_INFINITY : SERVERS_MAX;
+  const shownMax = isWhole ? Number.POSITIVE_INFINITY : limitFor(columns, SERVERS_MAX);
   const texts = regions.flatMap(({ name, link, servers = [] }) => {
     // The table already shows the roles of a pair of sidecars.
     const isCluster = link === "own" && servers.length > 1 && !servers.some((each) => namesServer(each.name));
@@ -102,7 +102,7 @@ export function superClusterLines(superCluster: Superclusterz, columns: number, 
   const { regions, links, totals, server_name: name, version } = superCluster;
   const servers = regions.flatMap((region) => region.servers);
   const size = `${many(regions.length, "region")} and ${many(servers.length, "server")}`;
-  const byLink = isWhole || links.length <= LINKS_MAX;
+  const byLink = isWhole || links.length <= limitFor(columns, LINKS_MAX);
   const isPartial = links.some(({ uncounted }) => uncounted.length > 0);
   const tableColumns = isWhole ? Number.POSITIVE_INFINITY : columns;
   return [
@@ -261,7 +261,9 @@ function serversText(servers: readonly SuperClusterServer[]): string {
 function serverLines({ name, servers }: SuperClusterRegion, columns: number): string[] {
   const parts = (["tunnel", "no tunnel", "bypass", "missing", "not asked"] as const).flatMap((state) => {
     const names = servers.filter((server) => server.state === state).map((server) => server.name);
-    return names.length === 0 ? [] : `${state === "tunnel" ? "tunnels" : state}: ${namesText(names, 4)}`;
+    return names.length === 0
+      ? []
+      : `${state === "tunnel" ? "tunnels" : state}: ${namesText(names, limitFor(columns, 4))}`;
   });
   return wrapped(`${name}: ${parts.join("; ") || "this region has no gateway to it"}`, columns, "");
 }
@@ -270,7 +272,7 @@ function uncountedLines(links: readonly SuperClusterLink[], columns: number): st
   const names = [...new Set(links.flatMap(({ uncounted }) => uncounted))];
   if (names.length === 0) return [];
   return wrapped(
-    `The totals leave out some traffic of ${namesText(names)}, which no tunnel has reported.`,
+    `The totals leave out some traffic of ${namesText(names, limitFor(columns, 3))}, which no tunnel has reported.`,
     columns,
     "",
   );

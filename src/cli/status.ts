@@ -8,7 +8,7 @@ import { accountsText, ageText, findingsOf } from "../monitoring/api/status.ts";
 import { AbsentTunnelError } from "./absent-tunnels.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
-import { largestFitting, type Screen, screenOf, truncate, wrapped } from "./screen.ts";
+import { largestFitting, limitFor, type Screen, screenOf, truncate, wrapped } from "./screen.ts";
 import { ServerClient } from "./server-client.ts";
 import { oneServerLines, routerLines, superClusterLines } from "./status-tables.ts";
 
@@ -79,7 +79,7 @@ const LOSSES_MAX = 2;
 
 /** Says what the rules of our region's tunnels have denied since their start. */
 function deniedLines({ denied = [] }: Findings, columns: number, isWhole: boolean): string[] {
-  const shown = isWhole ? denied : denied.slice(0, LOSSES_MAX);
+  const shown = isWhole ? denied : denied.slice(0, limitFor(columns, LOSSES_MAX));
   const lines = shown.flatMap(({ about, direction, messages, queue_messages: queueMessages, accounts }) => {
     const whose = accounts.length === 0 ? "" : ` of ${accounts.join(", ")}`;
     const what = `${many(messages, "message")}${whose} ${direction === "outbound" ? "to" : "from"} ${about}`;
@@ -97,7 +97,7 @@ function deniedLines({ denied = [] }: Findings, columns: number, isWhole: boolea
 
 /** Lists the incidents of the last hour. */
 function lossLines({ losses = [], now }: Findings, columns: number, isWhole: boolean): string[] {
-  const shown = isWhole ? losses : losses.slice(0, LOSSES_MAX);
+  const shown = isWhole ? losses : losses.slice(0, limitFor(columns, LOSSES_MAX));
   const lines = shown.flatMap((loss) => wrapped(lossLine(loss, now), columns, ""));
   const more = losses.length - shown.length;
   if (more > 0) lines.push(`${many(more, "more incident")}, which isthmus status --all shows`);
@@ -112,7 +112,7 @@ function problemLines(found: Findings, columns: number, limit: number): string[]
     "",
     ...group.flatMap((problem) => [
       truncate(titleOf(problem, found), columns),
-      ...wrapped(reasonOf(problem), columns),
+      ...wrapped(reasonOf(problem, columns), columns),
     ]),
     ...wrapped(`remedy: ${group[0]!.remedy}`, columns),
   ]);
@@ -155,8 +155,8 @@ function titleOf(problem: RegionProblem, found: Findings): string {
   return `${kind}${where}${age}: ${whose}`;
 }
 
-function reasonOf({ servers, reported, reason }: RegionProblem): string {
-  const finders = namesText(servers);
+function reasonOf({ servers, reported, reason }: RegionProblem, columns: number): string {
+  const finders = namesText(servers, limitFor(columns, 3));
   if (reported) return `${finders} ${servers.length === 1 ? "says" : "say"}: ${reason}`;
   return finders === "" ? reason : `at ${finders}: ${reason}`;
 }

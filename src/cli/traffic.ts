@@ -23,7 +23,7 @@ import {
 } from "../monitoring/api/traffic.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
-import { largestFitting, narrowTable, type Screen, screenOf, wrapped } from "./screen.ts";
+import { largestFitting, limitFor, narrowTable, type Screen, screenOf, wrapped } from "./screen.ts";
 import { ServerClient } from "./server-client.ts";
 
 const FILTERS = ["region", "direction", "account", "verdict", "server", "price"];
@@ -34,9 +34,6 @@ const FILTERS = ["region", "direction", "account", "verdict", "server", "price"]
  */
 const ALL_ROWS = 1_000_000;
 
-/** Width of the output in a pipe, in characters. */
-const PIPE_COLUMNS = 100;
-
 /** Number of links that the first screen shows. */
 const LINKS_MAX = 6;
 
@@ -46,10 +43,9 @@ export async function traffic({ flags }: Invocation, out: Out): Promise<number> 
   const limit = all === "true" ? ALL_ROWS : asked === undefined ? undefined : Number(asked);
   const sum = await askServers(flags);
   const found = { ...sum, rows: sortedRows(sum.rows, sort as TrafficSort) };
-  const { columns = PIPE_COLUMNS, rows } = process.stdout;
   if (json === "true")
     out.line(JSON.stringify({ ...found, rows: chosenRows(found.rows, limit ?? ALL_ROWS) }, null, 2));
-  else out.lines(trafficLines(found, screenOf({ columns, rows }), limit), false);
+  else out.lines(trafficLines(found, screenOf(process.stdout), limit), false);
   return 0;
 }
 
@@ -103,7 +99,9 @@ function trafficLines(found: Trafficz, { columns, rows }: Screen, limit?: number
     ...rowLines(found, rowsMax, width),
   ];
   if (limit !== undefined) return draw(found.links.length, limit, Number.POSITIVE_INFINITY);
-  return largestFitting(rows, found.rows.length, (rowsMax) => draw(LINKS_MAX, rowsMax, columns));
+  return largestFitting(rows, found.rows.length, (rowsMax) =>
+    draw(limitFor(columns, LINKS_MAX), rowsMax, columns),
+  );
 }
 
 function linkLines({ links }: Trafficz, limit: number, columns: number): string[] {

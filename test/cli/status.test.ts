@@ -8,7 +8,7 @@ import type { RegionProblem, RegionStatus } from "../../src/monitoring/api/shape
 import type { Superclusterz } from "../../src/monitoring/api/shapes/superclusterz.ts";
 import { REMEDIES } from "../../src/monitoring/status/problems/kinds.ts";
 
-const SCREEN = screenOf({});
+const SCREEN = screenOf({ isTTY: true });
 const report = { active: "west/1", standbys: 1, accounts: 3, accounts_up: 1 };
 const REGIONS: RegionStatus[] = [
   { name: "east", link: "own", report: { ...report, active: "east/1", accounts_up: 3 } },
@@ -100,6 +100,23 @@ test("many problems stay on one screen, each kind in each region first, and --al
     for (const region of ["west", "east"]) expect(lines.join("\n")).toContain(`${kind} in ${region}`);
   expect(lines.join("\n")).toMatch(/^99\d more, which isthmus status --all shows:\n {2}\w/m);
   expect(linesOf(problems, REGIONS, true).filter((line) => line.includes(": #"))).toHaveLength(1_000);
+});
+
+test("a pipe gets every problem, name and incident, each on one line", () => {
+  const servers = Array.from({ length: 12 }, (_, at) => `gw-${at}`);
+  const [name, reason] = ["w".repeat(200), "the connection was refused ".repeat(10).trim()];
+  const problems = Array.from({ length: 40 }, () => ({ ...PROBLEM, region: name, servers, reason }));
+  const regions: RegionStatus[] = [
+    { name: "east", link: "own", servers: servers.map((each) => ({ name: each, host: "", state: "up" })) },
+    { name, link: "up", report },
+  ];
+  const denial = { direction: "outbound" as const, messages: 1, queue_messages: 0, accounts: [] };
+  const denied = ["a", "b", "c"].map((about) => ({ ...denial, about }));
+  const found = { now: PROBLEM.since!, server_name: "e", version: "1", regions, problems, denied };
+  const lines = statusLines(found, screenOf({}));
+  expect(lines.filter((line) => line === `  ${servers.join(", ")} say: ${reason}`)).toHaveLength(40);
+  expect(lines).toContain("denied: 1 message to c");
+  expect(lines.join("\n")).not.toMatch(/…|\d more/);
 });
 
 test("notices come after all problems, and are the first to leave a full screen", () => {

@@ -1,6 +1,6 @@
 // What `isthmus traffic` makes of the responses of servers: one screen, and sums.
 
-import { expect, test } from "bun:test";
+import { afterEach, beforeEach, expect, test } from "bun:test";
 import type { Trafficz } from "../../src/monitoring/api/shapes/trafficz.ts";
 import { commandLine } from "../support/command-line.ts";
 import { trafficzOf } from "../support/traffic-rows.ts";
@@ -13,6 +13,11 @@ async function traffic(responses: readonly Trafficz[], ...flags: string[]) {
   const { stdout, ...result } = await commandLine(["traffic", ...urls, ...flags]);
   return { ...result, stdout, lines: stdout.split("\n").slice(0, -1) };
 }
+
+// The tests themselves may run on a terminal or in a pipe.
+const { isTTY, columns, rows } = process.stdout;
+beforeEach(() => void Object.assign(process.stdout, { isTTY: false }));
+afterEach(() => void Object.assign(process.stdout, { isTTY, columns, rows }));
 
 const LONG = `${"very-long-".repeat(20)}.*`;
 const CROWDED = trafficzOf("east-1", [
@@ -48,18 +53,25 @@ from west  SHOP     $JS.ACK.LOG.> (stream LOG)  sent            1    40 B  100.0
 `);
 });
 
-test("one denied and one dropped message are on the first screen, beside 1,000 larger rows", async () => {
+test("a pipe gets every row and link", async () => {
   const { lines, stdout } = await traffic([CROWDED]);
-  expect(lines.length).toBeLessThan(Math.max(24, process.stdout.rows ?? 0));
-  expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(
-    Math.max(100, process.stdout.columns ?? 0),
-  );
+  expect(lines.filter((line) => / (sent|denied|dropped) /.test(line))).toHaveLength(1_003);
+  expect(stdout).toContain(LONG);
+  expect(stdout).not.toContain("more");
+});
+
+test("one denied and one dropped message are on the first screen, beside 1,000 larger rows", async () => {
+  Object.assign(process.stdout, { isTTY: true, columns: 100, rows: 24 });
+  const { lines, stdout } = await traffic([CROWDED]);
+  expect(lines.length).toBeLessThan(24);
+  expect(Math.max(...lines.map(({ length }) => length))).toBeLessThanOrEqual(100);
   expect(stdout).toMatch(/ A999 .*logs\.debug +dropped +1 .*secret\.plan +denied +1 /s);
   expect(lines).toContain("15 more links, which --all shows");
   expect(lines.at(-1)).toMatch(/^more rows, which --all shows: \d+ sent$/);
 });
 
 test("--all cuts nothing, and --limit and --sort apply to --json too", async () => {
+  Object.assign(process.stdout, { isTTY: true, columns: 100, rows: 24 });
   const { lines, stdout } = await traffic([CROWDED], "--all");
   expect(lines.filter((line) => / (sent|denied|dropped) /.test(line))).toHaveLength(1_003);
   expect(stdout).toContain(LONG);

@@ -66,3 +66,20 @@ export async function isthmus(
   ]);
   return { code: await child.exited, out, err };
 }
+
+/** Runs a command on a terminal of 80 by 24, and returns its exit code and what the terminal showed. */
+export async function isthmusOnTerminal(...words: readonly string[]): Promise<{ code: number; out: string }> {
+  const chunks: Buffer[] = [];
+  const ended = Promise.withResolvers<void>();
+  const child = Bun.spawn([...ISTHMUS_COMMAND, ...words], {
+    terminal: {
+      cols: 80,
+      rows: 24,
+      data: (_, bytes) => void chunks.push(Buffer.from(bytes)),
+      exit: () => ended.resolve(),
+    },
+  });
+  const [code] = await Promise.all([child.exited, ended.promise]);
+  child.terminal?.close();
+  return { code, out: Buffer.concat(chunks).toString().replaceAll("\r\n", "\n") };
+}

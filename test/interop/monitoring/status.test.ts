@@ -1,7 +1,7 @@
 // `isthmus status` at a sidecar with 1,000 accounts, whose other region has nats-servers.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { isthmus } from "../../lab/admin.ts";
+import { isthmus, isthmusOnTerminal } from "../../lab/admin.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { descriptionOf, SMALLEST, socketOf } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
@@ -19,7 +19,7 @@ const WAIT_MILLIS = 75_000;
 /** Waits for a screen that matches, and checks that it fits a terminal of 80 by 24. */
 async function screenWith(pattern: RegExp): Promise<{ code: number; out: string }> {
   const shown = await eventually(async () => {
-    const told = await isthmus("status", ...ADMIN);
+    const told = await isthmusOnTerminal("status", ...ADMIN);
     expect(told.out).toMatch(pattern);
     return told;
   }, WAIT_MILLIS);

@@ -2,7 +2,7 @@
 // screen and with a remedy, and must find no problem after the repair.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { isthmus } from "../../lab/admin.ts";
+import { isthmusOnTerminal } from "../../lab/admin.ts";
 import { freeze, kill, type Repair } from "../../lab/faults/faults.ts";
 import type { JsonObject } from "../../lab/member.ts";
 import { HEALTHY } from "../../lab/monitoring/commands.ts";
@@ -156,7 +156,7 @@ async function standby(): Promise<string> {
 function shown(pattern: RegExp, code: number): Promise<string> {
   return eventually(async () => {
     await Bun.sleep(500);
-    const told = await isthmus("status", "--admin", socketOf("east/2"));
+    const told = await isthmusOnTerminal("status", "--admin", socketOf("east/2"));
     expect(told.out).toMatch(pattern);
     expect(told.code, told.out).toBe(code);
     return told.out;

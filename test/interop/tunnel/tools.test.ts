@@ -178,7 +178,7 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
       }, 40_000);
       await eventually(async () => {
         const { code, out } = await commandAt(east, "status", "--all");
-        expect(out.replaceAll("\n    ", " ")).toMatch(
+        expect(out).toMatch(
           /ago between east and west: [\d,]+ messages? of APP lost \(messages waited longer than max_age\)/,
         );
         expect([code, out]).toEqual([

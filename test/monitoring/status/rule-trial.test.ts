@@ -130,7 +130,7 @@ test("plan prints rates, rules and doubts, and what it cannot know", () => {
     { pattern: "logs.*", example: "logs.us", messages: 7_200, bytes: 720_000 },
     { ...DENIED, pattern: "pay", messages: 1, bytes: 3_600 },
   ]);
-  expect(trialLines({ ...COUNTED, ...found }).join("\n")).toBe(`
+  expect(trialLines({ ...COUNTED, ...found }, 80).join("\n")).toBe(`
 The new rules were tried on 500 k messages of the last 1 h at east-1.
 
 They would stop 432 k messages (120/s):
@@ -153,10 +153,12 @@ Not known: traffic never sent because rules withheld interest, and whether anyon
 test("plan shows ten rows of a list, and says when nothing was counted", () => {
   const rows = Array.from({ length: 25 }, (_, i) => ({ pattern: `a.${i}` }));
   const found = { ...COUNTED, ...trial({}, deny("a.>"), rows) };
-  const shown = ({ pattern }: TriedRow) => trialLines(found).some((line) => line.includes(` ${pattern} `));
+  const shown = ({ pattern }: TriedRow) =>
+    trialLines(found, 80).some((line) => line.includes(` ${pattern} `));
   expect(found.stopped.filter(shown)).toHaveLength(10);
-  expect(trialLines(found)).toContain("  15 more rows, which --json shows");
-  expect(trialLines({ ...found, enabled: false })[1]).toStartWith(
+  expect(trialLines(found, 80)).toContain("  15 more rows, which --json shows");
+  expect(trialLines(found, Number.POSITIVE_INFINITY).join("\n")).not.toContain("more rows");
+  expect(trialLines({ ...found, enabled: false }, 80)[1]).toStartWith(
     "The new rules were not tried: count_traffic",
   );
 });
