@@ -13,7 +13,7 @@ import { machinesCommand } from "./systemd/command.ts";
 const USAGE = `bun run lab SCENARIO [options]
   pair      causes each fault of a pair of sidecars, and prints what becomes of the messages
   failures  causes failures between regions, and prints where an operator sees each
-  delivery  causes faults at each hop of a super-cluster, and prints when and how a tunnel names each
+  delivery  tries each everyday fault on each kind of link, and checks the status against the traffic
   quiet     runs each deployment without a fault for an hour, and fails if the status raises an alarm
   compare   runs random applications and faults with plain gateways and with tunnels, and compares them
   meaning   runs random configurations and operations with nats-server and with Isthmus, and compares them
@@ -38,7 +38,7 @@ function withHelp(synopsis: string, scenario: Scenario): Scenario {
 const SCENARIOS = new Map<string, Scenario>([
   ["pair", pairCommand],
   ["failures", withHelp("failures", failuresCommand)],
-  ["delivery", withHelp("delivery [WORD…]", deliveryCommand)],
+  ["delivery", deliveryCommand],
   ["quiet", quietCommand],
   ["compare", compareCommand],
   ["meaning", meaningCommand],

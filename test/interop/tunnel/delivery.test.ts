@@ -1,4 +1,4 @@
-// A fault of each hop between real nats-servers, as the tunnel of east-1 names it. `bun run lab delivery` has
+// A fault of each hop between real nats-servers, as the tunnel of east-1 names it. `lab delivery --hops` has
 // more of them, with their times.
 
 import { expect, setDefaultTimeout, test } from "bun:test";

@@ -1,70 +1,83 @@
-// `bun run lab delivery [WORDS…]`: causes each fault whose title has one of the words in a super-cluster of
-// its own, and prints which problems a tunnel lists, and when. It fails if one is late or at the wrong hop.
+// `bun run lab delivery`: tries each everyday fault on each kind of link, and compares what `isthmus status`
+// says with what became of the messages. docs/develop/tests.md.
 
-import { styleText } from "node:util";
+import { parseArgs, styleText } from "node:util";
 import { whyNoCertificates } from "../../certificates.ts";
 import { whyMissing } from "../../tools/nats-server.ts";
-import { whyNoWan } from "../../wan/wan.ts";
-import { DELIVERY_CASES, type DeliveryCase } from "./faults.ts";
-import { DeliveryScenario } from "./scenario.ts";
+import { whyNoLan } from "../../wan/lan.ts";
+import { executableToTest, integerOf } from "../seeded-command.ts";
+import { CELLS, type Judged, judgeAll } from "./cell.ts";
+import { FAULTS } from "./faults.ts";
+import { judgeHops } from "./hops.ts";
+import { isWrong, type Verdict } from "./verdict.ts";
 
-const WANTED_MILLIS = 15_000;
-/** Longer than a link waits to be resumed. A lasting fault must be listed all the time. */
-const WATCHED_MILLIS = 45_000;
-const POLL_MILLIS = 500;
-const AT_ONCE = 4;
+const OPTIONS = {
+  jobs: { type: "string", default: "16" },
+  list: { type: "boolean" },
+  hops: { type: "boolean" },
+  help: { type: "boolean" },
+} as const;
 
-export async function deliveryCommand(words: string[]): Promise<boolean> {
-  const why = whyMissing("2.15") ?? whyNoCertificates() ?? whyNoWan();
-  if (why !== undefined) throw new Error(why);
-  const left = DELIVERY_CASES.filter(
-    ({ title }) => words.length === 0 || words.some((w) => title.includes(w)),
-  );
-  const results: boolean[] = [];
-  const work = async (): Promise<void> => {
-    for (let next = left.shift(); next !== undefined; next = left.shift())
-      results.push(await tried(next).catch(failed(next)));
-  };
-  await Promise.all(Array.from({ length: AT_ONCE }, work));
-  console.log(`\n${results.filter(Boolean).length} of ${results.length} are judged correctly, and in time.`);
-  return !results.includes(false);
-}
+const USAGE = `bun run lab delivery [WORD…] [options]
+Runs the cells whose name contains one of the words, or all. A name is like "route: wrong password".
+  --jobs N  the number of cells that run at once (default ${OPTIONS.jobs.default})
+  --list    prints the names of the cells, and runs nothing
+  --hops    runs the faults at each hop of a tunnel instead, which need an idle machine
+$ISTHMUS_TEST_EXECUTABLE names the executable to test. Without it, the sources are compiled.`;
 
-function failed({ title }: DeliveryCase): (error: Error) => false {
-  return ({ message }) => {
-    console.log(` ${styleText("red", "✗")} ${title}: ${message}`);
-    return false;
-  };
-}
-
-async function tried({ title, hop, layout, isIdle, cause }: DeliveryCase): Promise<boolean> {
-  await using scenario = await DeliveryScenario.up(layout);
-  if (!isIdle) scenario.publish(10_000);
-  const startedAt = performance.now();
-  const repair = await cause(scenario);
-  /** What was shown, each from its time on. */
-  const changes: { millis: number; hops: string; kinds: string; text: string }[] = [];
-  try {
-    for (; performance.now() - startedAt < WATCHED_MILLIS; await Bun.sleep(POLL_MILLIS)) {
-      const { delivery, problems } = await scenario.view();
-      const kinds = `${delivery.state} ${problems.map(({ kind, hop }) => `${kind} ${hop}`)}`;
-      if (kinds === (changes.at(-1)?.kinds ?? "in time ")) continue;
-      const hops = problems.flatMap((each) => each.hop ?? []).join();
-      const reasons = problems.map(({ kind, hop, reason }) => `; ${hop}, ${kind}: ${reason}`).join("");
-      changes.push({ millis: performance.now() - startedAt, hops, kinds, text: delivery.state + reasons });
-    }
-  } finally {
-    if (typeof repair === "function") await repair();
+export async function deliveryCommand(args: string[]): Promise<boolean> {
+  const { values, positionals: words } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
+  const isChosen = (name: string) => words.length === 0 || words.some((word) => name.includes(word));
+  const cells = CELLS.filter(({ name }) => isChosen(name));
+  if (values.help || values.list) {
+    console.log(values.help ? USAGE : cells.map(({ name }) => name).join("\n"));
+    return true;
   }
-  const first = changes.findIndex(({ hops }) => hops !== "");
-  const shown = first < 0 ? [] : changes.slice(first);
-  const atWanted = shown.findLast(({ millis }) => millis <= WANTED_MILLIS);
-  const isRight =
-    hop === null
-      ? first < 0
-      : atWanted?.hops.includes(hop) === true && shown.every(({ hops }) => hops !== "");
-  console.log(` ${isRight ? styleText("green", "✓") : styleText("red", "✗")} ${title}: ${hop ?? "no harm"}`);
-  for (const { millis, text } of changes)
-    console.log(`   ${(millis / 1_000).toFixed(1).padStart(5)} s  ${text}`);
-  return isRight;
+  const why = whyMissing("2.15") ?? whyNoCertificates() ?? whyNoLan();
+  if (why !== undefined) throw new Error(why);
+  if (values.hops) return judgeHops(isChosen);
+  if (cells.length === 0) throw new Error("no cell has such a name");
+  const results = await judgeAll(cells, await executableToTest(), integerOf("jobs", values.jobs, 1), print);
+  console.log(`\n${tableOf(results)}\n\n${totalsOf(results)}`);
+  return !results.some(({ verdict }) => isWrong(verdict));
+}
+
+function print({ cell, verdict, lines }: Judged): void {
+  const mark = isWrong(verdict) ? styleText("red", "✗") : styleText("green", "✓");
+  console.log([`${mark} ${cell.name}: ${verdict}`, ...lines].join("\n    "));
+}
+
+/** A row for each fault, and a column for each kind of link. */
+function tableOf(results: readonly Judged[]): string {
+  const byLink = Map.groupBy(results, ({ cell }) => cell.link.name);
+  const rows = [["", ...byLink.keys()]];
+  for (const fault of FAULTS) {
+    const verdicts = [...byLink.values()].map((all) => all.find(({ cell }) => cell.fault === fault)?.verdict);
+    if (verdicts.some(Boolean)) rows.push([fault.name, ...verdicts.map((verdict) => verdict ?? "-")]);
+  }
+  const widths = rows[0]!.map((_, column) => Math.max(...rows.map((row) => row[column]!.length)));
+  const lineOf = (row: string[]) => row.map((text, column) => text.padEnd(widths[column]!)).join("  ");
+  return rows.map((row) => lineOf(row).trimEnd()).join("\n");
+}
+
+function totalsOf(results: readonly Judged[]): string {
+  const { healthy = [], faulty = [] } = Object.groupBy(results, ({ cell }) =>
+    cell.fault.cause === null ? "healthy" : "faulty",
+  );
+  const count = (all: readonly Judged[], wanted: Verdict) =>
+    all.filter(({ verdict }) => verdict === wanted).length;
+  const [right, missed, unknowable] = [
+    count(faulty, "right"),
+    count(faulty, "missed"),
+    count(faulty, "unknowable"),
+  ];
+  const broken = right + missed + unknowable + count(faulty, "misleading");
+  const percent = broken === 0 ? "" : ` (${Math.floor((100 * right) / broken)}%)`;
+  return [
+    `Broken setups whose cause is named rightly: ${right} of ${broken}${percent}`,
+    `Broken setups with "no problems": ${missed}, and ${unknowable} that no server can know of`,
+    `False alarms: ${count(healthy, "false alarm")} in ${healthy.length} healthy setups`,
+    `Faults without a lasting loss: ${count(faulty, "no loss")}`,
+    `Cells that did not run: ${count(results, "not run")}`,
+  ].join("\n");
 }
