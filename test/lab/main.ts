@@ -3,7 +3,6 @@
 import { parseArgs, styleText } from "node:util";
 import { compareCommand } from "./scenarios/compare/command.ts";
 import { deliveryCommand } from "./scenarios/delivery/command.ts";
-import { failuresCommand } from "./scenarios/failures/command.ts";
 import { meaningCommand } from "./scenarios/meaning/command.ts";
 import { pairCommand } from "./scenarios/pair/command.ts";
 import { quietCommand } from "./scenarios/quiet/command.ts";
@@ -12,7 +11,6 @@ import { machinesCommand } from "./systemd/command.ts";
 
 const USAGE = `bun run lab SCENARIO [options]
   pair      causes each fault of a pair of sidecars, and prints what becomes of the messages
-  failures  causes failures between regions, and prints where an operator sees each
   delivery  tries each everyday fault on each kind of link, and checks the status against the traffic
   quiet     runs each deployment without a fault for an hour, and fails if the status raises an alarm
   compare   runs random applications and faults with plain gateways and with tunnels, and compares them
@@ -37,7 +35,6 @@ function withHelp(synopsis: string, scenario: Scenario): Scenario {
 /** Each returns whether all its checks have passed. */
 const SCENARIOS = new Map<string, Scenario>([
   ["pair", pairCommand],
-  ["failures", withHelp("failures", failuresCommand)],
   ["delivery", deliveryCommand],
   ["quiet", quietCommand],
   ["compare", compareCommand],

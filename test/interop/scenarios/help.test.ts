@@ -5,7 +5,7 @@ import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
 
 const TIMEOUT_MILLIS = 60_000;
 
-test.each(["build", "lab", "lab failures", "lab delivery", "lab quiet", "lab machines"])(
+test.each(["build", "lab", "lab delivery", "lab quiet", "lab machines"])(
   "bun run %s --help prints the usage",
   (words) => {
     const command = [process.execPath, "run", ...words.split(" "), "--help"];
