@@ -66,6 +66,7 @@ const isSlow = matching(
 const LONGEST = [
   "test/interop/scenarios/meaning.test.ts",
   "test/interop/sidecar/region-failover.test.ts",
+  "test/interop/scenarios/delivery.test.ts",
   "test/interop/link/consumer-outage.test.ts",
   "test/packaging/release.test.ts",
   "test/interop/delivery/delivery.test.ts",
