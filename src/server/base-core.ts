@@ -20,6 +20,7 @@ import { Backpressure } from "../wan/queueing/backpressure.ts";
 import { DirtyList, Egress } from "../wan/queueing/egress.ts";
 import { FlowQueue } from "../wan/queueing/flow-queue.ts";
 import type { LinkOptions } from "../wan/queueing/options.ts";
+import { LinkWatch } from "./link-watch.ts";
 import type { CoreOptions, Environment } from "./options.ts";
 import type { RegionView } from "./region-view.ts";
 import { PastTraffic, type Totals, totalsOf } from "./statistics/totals.ts";
@@ -42,6 +43,9 @@ export abstract class BaseCore {
   readonly sessions = new Map<number, Session>();
   /** Counters of closed connections. */
   readonly past: PastTraffic;
+  readonly linkWatch: LinkWatch = new LinkWatch(this);
+  /** The open connections that may lead to other servers. */
+  abstract readonly serverSessions: Iterable<Session>;
   totalConnections = 0;
   /** Whether stop() was called. Monitoring goes on answering until the output has been flushed. */
   isStopped = false;
@@ -114,6 +118,7 @@ export abstract class BaseCore {
   ended(session: Session, reason: CloseReason, now: Millis): void {
     this.sessions.delete(session.id);
     logLostBytes(session, reason);
+    this.linkWatch.ended(session, reason, now);
     this.past.add(session, reason, this.ownAccounts, now);
   }
 

@@ -7,6 +7,7 @@ import type { DialRequest } from "../connection/gateway/dial-request.ts";
 import type { CloseReason, DialFailure } from "../connection/session/close.ts";
 import type { Address, Session } from "../connection/session/session.ts";
 import { type CertificateNames, CLEAR, type SessionTransport } from "../connection/session/transport.ts";
+import type { ListenerKind } from "../connection/tls/settings.ts";
 import { Generations } from "../interest/generation.ts";
 import { InterestStore } from "../interest/store.ts";
 import { Arena, arenaBytes } from "../lib/arena.ts";
@@ -24,6 +25,7 @@ import type { GatewayInbound } from "../router/gateway/inbound.ts";
 import type { GatewayOutbound } from "../router/gateway/outbound.ts";
 import type { GatewayRemotes } from "../router/gateway/remotes.ts";
 import { KnownServers } from "../router/known-servers/known-servers.ts";
+import { LeafAccepted } from "../router/leaf/accepted.ts";
 import type { LeafDialRequest } from "../router/leaf/hub-session.ts";
 import type { LeafSession } from "../router/leaf/session.ts";
 import { Operator } from "../router/operator/operator.ts";
@@ -176,6 +178,10 @@ export class Core extends BaseCore implements PeerCore, RoutingCore {
     this.gateways?.dialFailed(request, failure, now);
   }
 
+  handshakeFailed(kind: ListenerKind, host: string, why: string): void {
+    this.knownServers.handshakeFailed(kind, host, why);
+  }
+
   /** Starts dialing the remotes. The listeners must already be open. */
   start(now: Millis): void {
     this.remotes?.start(now);
@@ -197,6 +203,7 @@ export class Core extends BaseCore implements PeerCore, RoutingCore {
     attempt(log, () => this.#dialAll(now));
     tickSessions(sessions, this.options, now);
     for (const part of this.#timedParts) attempt(log, () => part?.tick(now));
+    attempt(log, () => this.linkWatch.tick(now));
     attempt(log, () => this.readiness.tick(now));
     attempt(log, () => this.#closedReceivers.tick(now));
     attempt(log, () => this.cleanup.step());
@@ -276,6 +283,17 @@ export class Core extends BaseCore implements PeerCore, RoutingCore {
   regionsChanged(): void {
     this.inspector.review();
     this.failover.regionsChanged();
+  }
+
+  get serverSessions(): Session[] {
+    return [...this.routes.ready, ...this.outbounds, ...this.inbounds, ...(this.leafs?.all ?? [])];
+  }
+
+  /** A silent edge server counts as having left, although its connection is still open. */
+  silenceChanged(session: Session, isSilent: boolean): void {
+    if (!(session instanceof LeafAccepted)) return;
+    if (isSilent) this.knownServers.peers.remove(session, session.lastActivity);
+    else this.knownServers.leafConnected(session);
   }
 
   protected override accountForgotten(account: number): void {

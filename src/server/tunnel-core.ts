@@ -70,8 +70,12 @@ export class TunnelCore extends BaseCore implements TunnelingCore {
     if (this.#isBusy) this.#busyAt = now;
     this.#eventsAtTick = this.#socketEvents;
     tickSessions(sessions, this.options, now);
-    for (const part of [this.tunnel, this.regions, this.readiness])
+    for (const part of [this.tunnel, this.regions, this.linkWatch, this.readiness])
       attempt(this.environment.log, () => part.tick(now));
+  }
+
+  get serverSessions(): Iterable<Session> {
+    return this.sessions.values();
   }
 
   /** The total number of times that a socket has opened or closed. */

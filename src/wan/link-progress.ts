@@ -1,4 +1,4 @@
-// Holds what the network driver measures on a gateway or leaf node connection, for monitoring: whether the
+// Holds what the network driver measures on a connection to another server, for monitoring: whether the
 // connection makes progress, and which bottleneck keeps it from sending messages as fast as they arrive.
 
 import { type Millis, NEVER } from "../lib/clock.ts";
@@ -57,6 +57,11 @@ export class LinkProgress {
   #stuckChecks = 0;
   /** The number of further checks that must find progress before an inherited stall can end. */
   #probationChecks = 0;
+
+  /** Whether the latest check found that nothing was acknowledged. */
+  get isStuck(): boolean {
+    return this.#stuckChecks > 0;
+  }
 
   /** Must be called once per second while there is a connection. `isStuck` means that bytes are in flight and
    *  none were acknowledged since the last call. `hasAnswered` means that the peer has answered one of this

@@ -14,7 +14,7 @@ function pass(server: TestServer, seconds: number): void {
 test.each([
   ["a single sidecar", {}, {}, ["account down"]],
   ["the sidecar of a region that only dials out", { gateway: null }, { hub: true }, ["account down"]],
-  ["an edge server, which keeps its interval,", { gateway: null }, {}, []],
+  ["an edge server, which keeps its interval,", { gateway: null }, {}, ["no progress"]],
 ])("a frozen hub: %s has these problems after 46 s", (_who, options, remote, kinds) => {
   for (const reloads of [false, true]) {
     const server = new TestServer({ ...options, leaf: { remotes: [remote] } });

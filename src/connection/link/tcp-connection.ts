@@ -1,4 +1,4 @@
-// Manages the TCP connection to a gateway or leaf node. It chooses the congestion control algorithm, limits
+// Manages the TCP connection to another server. It chooses the congestion control algorithm, limits
 // the rate, and passes the kernel's statistics to the session.
 
 import type { Millis } from "../../lib/clock.ts";

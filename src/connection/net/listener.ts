@@ -277,6 +277,7 @@ export class Listener implements PortOwner {
     const isAbandonedDial = kind === "gateway" && session === null && why === CLOSED_IN_HANDSHAKE;
     if (isAbandonedDial || (kind === "client" && PROBES.includes(why))) log.debug(line, fields);
     else log.error(line, fields);
+    this.driver.core.handshakeFailed?.(this.kind, ip, why);
     link.refuseTls(
       isEncrypted && this.#isForServers ? bytesOf(errorLine(`${REFUSED_CERTIFICATE}: ${why}`)) : null,
     );

@@ -11,6 +11,7 @@ import type { DialFailure } from "../session/close.ts";
 import type { ReadGate } from "../session/read-gate.ts";
 import type { Address, Session } from "../session/session.ts";
 import type { CertificateNames, SessionTransport } from "../session/transport.ts";
+import type { ListenerKind } from "../tls/settings.ts";
 
 /** The methods for clients, leaf nodes and routes. A tunnel has no such connections. */
 export interface RouterCore extends ServerCore {
@@ -54,6 +55,8 @@ export interface ServerCore extends GatewayCore {
   /** Each step removes some of the closed connections' interest, and returns true if more remains. The driver
    *  runs one step at the end of each turn. */
   readonly cleanup?: { step(): boolean };
+  /** Called when the TLS handshake of an accepted connection has failed. */
+  handshakeFailed?(kind: ListenerKind, host: string, why: string): void;
   start(now: Millis): void;
   /** All open connections. */
   readonly sessions: { values(): Iterable<Session> };

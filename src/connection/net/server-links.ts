@@ -1,5 +1,4 @@
-// Tunes the sockets of connections to other servers, and checks the progress of gateway and leaf node
-// connections once a second.
+// Tunes the sockets of connections to other servers, and checks their progress once a second.
 
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
 import { UnsentLimit } from "../../wan/queueing/unsent-limit.ts";
@@ -32,15 +31,14 @@ export class ServerLinks {
   add(link: Link, session: Session): void {
     if (session.kind === Kind.Client) return;
     const now = this.clock.now();
-    const isChecked = session.kind !== Kind.Route;
-    if (isChecked) this.#dueTimes.set(link, now + CHECK_MILLIS);
+    this.#dueTimes.set(link, now + CHECK_MILLIS);
     if (session.egress.queue?.rateMax) this.#limited.add(link);
     const fd = fdOf(link.transport);
     if (fd < 0) return;
     if (this.#options === undefined) this.#options = this.sockets.openOptions();
     if (this.#options === null) return;
     if (session.egress.queue !== null) link.unsentLimit = new UnsentLimit(this.#options, fd, this.clock);
-    if (isChecked) link.tcp = new TcpConnection(this.#options, fd, session, now);
+    link.tcp = new TcpConnection(this.#options, fd, session, now);
   }
 
   #logAlgorithm({ progress: { congestionControl }, log }: Session): void {

@@ -59,14 +59,17 @@ export interface DialFailure {
   readonly why: string;
 }
 
+/** Why a link has closed, or why an attempt to open it has failed. */
+export type LinkFault = Pick<DialFailure, "reason" | "why">;
+
 /** Returns the failure of a connection that was opened, but closed before its handshake was complete. */
 export function closedEarly(reason: CloseReason, why: string): DialFailure {
   return { reason, kind: reason === "Stale Connection" ? "timeout" : "other", why };
 }
 
-/** Returns a hint to append to the error of a gateway connection without TLS that ended before the peer's
- *  INFO, or "" if the peer was not silent. A gateway that requires TLS sends nothing until one side times
- *  out. */
+/** Returns a hint to append to the error of a gateway or route without TLS that ended before the peer's
+ *  INFO, or "" if the peer was not silent. Such a peer sends nothing before the handshake if it requires
+ *  TLS. */
 export function missingTlsHint(reason: DownReason, lastError: string): string {
   const isClosed = lastError === "" && (reason === "Client Closed" || reason === "Read Error");
   return isClosed || reason === "Stale Connection" ? " (the peer sent nothing; it may require TLS)" : "";

@@ -78,7 +78,7 @@ export abstract class Session {
   readonly allowance = new ReadAllowance();
   /** Age of the oldest pending byte. */
   readonly pendingAge = new PendingAge();
-  /** Stalls and bottlenecks of the connection. Only measured for gateways and leaf nodes. */
+  /** Stalls and bottlenecks of the connection. Not measured for clients. */
   readonly progress = new LinkProgress();
   readonly source = new MessageSource();
   /** If true, input is read in small chunks, and other connections are read in between. */
@@ -108,6 +108,7 @@ export abstract class Session {
   #lastActivity: Millis;
   #lostBytes = 0;
   #tooLargeSeen = 0;
+  #lastBreak: { readonly why: string; readonly at: Millis } | null = null;
 
   constructor(connection: Connection, { pingMillis, pingMax }: PingOptions) {
     const { egress } = connection;
@@ -413,9 +414,20 @@ export abstract class Session {
 
   /** Called when the resumable link has lost its connection, or an attempt to resume it has failed. `why` is
    *  a human-readable reason, or "". */
-  linkPaused(_why: string, now: Millis): void {
+  linkPaused(why: string, now: Millis): void {
+    if (this.disconnectedAt === NEVER) this.noteBreak(why, now);
     this.resumable!.paused(now);
     if (this.closing !== null) this.egress.mark(); // Close now instead of waiting to resume.
+  }
+
+  /** Records that the session has lost its connection, and goes on without one. */
+  noteBreak(why: string, at: Millis): void {
+    this.#lastBreak = { why, at };
+  }
+
+  /** The latest such loss, which may be over by now; null if there was none. */
+  get lastBreak() {
+    return this.#lastBreak;
   }
 
   /** Called with true when the peer's acknowledgement is overdue, and with false when it no longer is. */

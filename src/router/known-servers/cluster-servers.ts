@@ -1,12 +1,14 @@
-// Tracks the other servers of our own cluster: those that have had a route to this server, and those that
-// `cluster.routes` lists.
+// Tracks the other servers of our own cluster: those that have had a route to this server, those that another
+// server has introduced, and those that `cluster.routes` lists.
 
-import type { Millis } from "../../lib/clock.ts";
+import type { LinkFault } from "../../connection/session/close.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
 import { IMPLICIT_ROUTE_MAX } from "../../lib/limits.ts";
 import { authority } from "../../lib/system-error.ts";
 import type { RouteInfo } from "../../protocol/route-documents.ts";
+import type { GatewayState } from "../peers/reached-regions.ts";
 import type { Routes } from "../peers/routes.ts";
-import type { RouteRemote } from "../route/remotes.ts";
+import { RouteRemote } from "../route/remotes.ts";
 import type { RouteSession } from "../route/session.ts";
 import { ABSENT_MILLIS, hostIn, ownNameOf, PLANNED_MILLIS, type ServerState } from "./server-state.ts";
 
@@ -23,15 +25,20 @@ interface Entry {
   since: Millis | null;
   /** It has announced that it is about to stop. */
   isLeaving: boolean;
+  /** How its last route ended, and the learned route that dials it or has given up. */
+  closed?: LinkFault;
+  learned?: RouteRemote;
 }
 
 export interface ClusterServer extends ServerState {
-  /** The configured route that fails to reach it. */
-  readonly remote?: RouteRemote;
+  /** The `host:port` that it advertises, if we have never reached it and know no other. */
+  readonly advertised?: string;
+  readonly isLeaving?: boolean;
 }
 
 interface Cluster {
   readonly routes: Pick<Routes, "remotes" | "options" | "isConnected">;
+  readonly gateways: GatewayState | null;
   readonly startedAt: Millis;
 }
 
@@ -42,18 +49,31 @@ export class ClusterServers {
 
   constructor(private readonly core: Cluster) {}
 
-  /** Call it when the first route to a server is ready. */
-  joined({ peer, remote, solicited }: RouteSession, info: RouteInfo): void {
-    const name = ownNameOf(peer);
-    const host = info.url === "" ? (solicited?.url.host ?? remote.ip) : info.host;
-    const address = authority(host, info.port);
+  /** Call it when the login of a route has succeeded. */
+  joined({ peer, remote, solicited }: RouteSession): void {
+    if (this.#entries.some(({ id, since }) => id === peer.serverId && since === null)) return;
+    const host = peer.url === "" ? (solicited?.url.host ?? remote.ip) : peer.host;
+    const learned = solicited instanceof RouteRemote && !solicited.isExplicit && { learned: solicited };
+    this.#add(peer, { address: authority(host, peer.port), since: null, ...learned });
+  }
+
+  /** Call it when we dial a server that another one has introduced. It is absent until it has joined. */
+  introduced(info: RouteInfo, learned: RouteRemote, now: Millis): void {
+    const [name, known] = [ownNameOf(info), this.#entries.find(({ id }) => id === info.serverId)];
+    if (known !== undefined) known.learned = learned;
+    else if (!this.#entries.some((entry) => entry.since === null && name !== "" && entry.name === name))
+      this.#add(info, { address: learned.server, since: now, learned });
+  }
+
+  #add(peer: RouteInfo | RouteSession["peer"], facts: Pick<Entry, "address" | "since" | "learned">): void {
+    const [name, { address }] = [ownNameOf(peer), facts];
     const isSame = (entry: Entry): boolean =>
       entry.id === peer.serverId ||
       (name !== "" && entry.name === name) ||
       (entry.since !== null && entry.address === address);
     const url = this.#entries.find(isSame)?.url ?? null;
     this.#entries = this.#entries.filter((entry) => !isSame(entry));
-    this.#entries.push({ id: peer.serverId, name, address, url, since: null, isLeaving: false });
+    this.#entries.push({ id: peer.serverId, name, url, isLeaving: false, ...facts });
     const absent = this.#entries.filter(({ since }) => since !== null);
     if (absent.length > IMPLICIT_ROUTE_MAX) this.#forget(absent.slice(-1));
     this.update();
@@ -64,9 +84,10 @@ export class ClusterServers {
   }
 
   /** Call it when the last route to a server has ended. */
-  left({ peer, closing, lastActivity }: RouteSession, now: Millis): void {
+  left({ peer, closing, lastError, lastActivity }: RouteSession, now: Millis): void {
     const since = closing === "Stale Connection" ? lastActivity : now;
-    for (const entry of this.#entries) if (entry.id === peer.serverId) entry.since ??= since;
+    const entry = this.#entries.find(({ id }) => id === peer.serverId);
+    if (entry?.since === null) Object.assign(entry, { since, closed: { reason: closing, why: lastError } });
   }
 
   /** Matches the configured routes with their servers, and forgets the servers that were removed on purpose:
@@ -98,20 +119,35 @@ export class ClusterServers {
   states(now: Millis): ClusterServer[] {
     this.update();
     const failing = this.#failing;
-    const known = this.#entries.map(({ name, address, url, since, isLeaving }): ClusterServer => {
+    const known = this.#entries.map((entry): ClusterServer => {
+      const { name, address, url, since, isLeaving, closed, learned } = entry;
       const server = { name: name || hostIn(address), host: hostIn(address), since };
       if (since === null) return { ...server, state: "up" };
-      const remote = failing.find((each) => each.server === url);
-      return { ...server, state: absence(now - since, isLeaving), ...(remote && { remote }) };
+      const listed = failing.find((each) => each.server === url || leadsTo(each, entry));
+      const isUnmet = closed === undefined && learned?.isExplicit === false && listed === undefined;
+      const remote = listed ?? (isUnmet || learned?.outage.attempts ? learned : undefined);
+      const fault = remote === undefined ? closed : faultOf(remote);
+      const state = absence(now - since, isLeaving);
+      return { ...server, state, isLeaving, fault, ...(isUnmet && { advertised: address }) };
     });
     const unknown = this.#unanswered.map((remote): ClusterServer => {
       const { host } = remote.url;
       const since = remote.outage.since ?? now;
       // A route may be added before its server is started.
       const isAdded = remote.serverId === "" && since - this.core.startedAt > START_MILLIS;
-      return { name: host, host, state: absence(now - since, isAdded), since, remote };
+      return { name: host, host, state: absence(now - since, isAdded), since, fault: faultOf(remote) };
     });
-    return [...known, ...unknown];
+    // A wrong URL of our own host costs no messages, so it comes last.
+    const ownHost = hostIn(this.core.gateways?.options.identity.url ?? "");
+    return [...known, ...unknown.sort((a, b) => Number(a.host === ownHost) - Number(b.host === ownHost))];
+  }
+
+  /** Since when a server has been absent that may still be running; NEVER if there is none. */
+  unseenSince(now: Millis): Millis {
+    return Math.min(
+      NEVER,
+      ...this.states(now).map(({ since, isLeaving }) => (isLeaving ? NEVER : (since ?? NEVER))),
+    );
   }
 
   /** Stops reporting the absent servers with this name or host until they connect again. */
@@ -142,23 +178,27 @@ export class ClusterServers {
   /** The configured routes that are not known to lead to this server or to a connected one. Unlike states(),
    *  this includes the routes that are still being dialed for the first time, and the dismissed ones. */
   get unreached(): RouteRemote[] {
-    return this.#unconnected.filter(
+    return this.#ofOthers.filter(
       (remote) =>
+        !this.core.routes.isConnected(remote.serverId) &&
         (remote.ownAddresses.size === 0 || remote.outage.attempts > 0) &&
         !this.#entries.some((entry) => entry.since === null && leadsTo(remote, entry)),
     );
   }
 
   /** This server's advertised URL is left out, because behind NAT it may be unable to dial itself. */
-  get #unconnected(): RouteRemote[] {
+  get #ofOthers(): RouteRemote[] {
     const { routes } = this.core;
     const own = routes.options && authority(routes.options.identity.host, routes.options.identity.port);
-    return this.#configured.filter(({ serverId, server }) => !routes.isConnected(serverId) && server !== own);
+    return this.#configured.filter(({ server }) => server !== own);
   }
 
   /** A route counts only after a failed attempt, because the list may include this server's own URL. */
   get #failing(): RouteRemote[] {
-    return this.#unconnected.filter(({ outage }) => outage.attempts > 0);
+    return this.#ofOthers.filter(
+      ({ outage, serverId }) =>
+        outage.attempts > 0 && !this.#entries.some(({ id, since }) => id === serverId && since === null),
+    );
   }
 
   /** The failing routes that belong to no known server. */
@@ -173,6 +213,10 @@ export class ClusterServers {
 
 function leadsTo({ serverId, server }: RouteRemote, { id, address }: Entry): boolean {
   return serverId === id || server === address;
+}
+
+function faultOf({ reason, lastError: why }: RouteRemote): LinkFault {
+  return { reason, why };
 }
 
 function absence(absentMillis: Millis, isPlanned: boolean): "away" | "missing" {

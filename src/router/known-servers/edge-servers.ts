@@ -23,6 +23,8 @@ interface Entry {
   readonly firstAt: Millis;
   /** Whether it may take the place of another entry: it was not restored, and has not done so yet. */
   isNew: boolean;
+  /** Whether we have not seen it leave: it was restored, or we have lost the route to its box. */
+  isUnseen: boolean;
   since: Millis | null;
 }
 
@@ -36,6 +38,8 @@ export class EdgeServers {
   readonly #entries = new Map<string, Entry>();
   /** The entries that have left. */
   readonly #absent = new Set<Entry>();
+  /** Their hosts, as of the first failed handshake in this second. */
+  #absentHosts: Set<string> | null = null;
   /** The number of connections of each connected server. Servers without a name may share an entry. */
   readonly #servers = new Map<string, number>();
   readonly #refused = new RefusedEdges();
@@ -58,10 +62,16 @@ export class EdgeServers {
       entry.heardAt = Math.max(entry.heardAt, peer.leftAt ?? now);
       if (entry.connections > 0) continue;
       entry.since = entry.heardAt;
+      entry.isUnseen = peer.leftAt === undefined;
       this.#absent.add(entry);
     }
     const arrived = new Set(joined.map(({ name, address }) => identityOf({ name, host: address })));
-    this.#refused.forget((edge) => edge.account === null && arrived.has(identityOf(edge)));
+    const hosts = new Set(joined.map(({ address }) => address));
+    this.#refused.forget((edge) =>
+      edge.fault === undefined
+        ? edge.account === null && arrived.has(identityOf(edge))
+        : hosts.has(edge.host),
+    );
     this.#forgetReplaced();
     if (this.#absent.size > ABSENT_EDGES_MAX) this.#forget(inTurn([...this.#absent]).slice(ABSENT_EDGES_MAX));
   }
@@ -80,6 +90,7 @@ export class EdgeServers {
       heardAt: Number.NEGATIVE_INFINITY,
       firstAt: now,
       isNew: true,
+      isUnseen: false,
       since: null,
     };
     const entry = this.#entries.getOrInsert(keyOf(added), added);
@@ -112,12 +123,18 @@ export class EdgeServers {
     this.#forget(replaced);
   }
 
+  isAbsentAt(host: string): boolean {
+    this.#absentHosts ??= new Set(Array.from(this.#absent, (entry) => entry.host));
+    return this.#absentHosts.has(host);
+  }
+
   loginFailed(login: FailedLogin, now: Millis): void {
     this.#refused.add(login, now);
   }
 
   /** Call it every second. It forgets the failed logins that have stopped, or whose server has logged in. */
   reviewRefused(now: Millis): void {
+    this.#absentHosts = null;
     if (this.#refused.isEmpty) return;
     this.#refused.expire(now);
     this.#refused.forget(
@@ -128,22 +145,28 @@ export class EdgeServers {
 
   /** Returns the edge servers that are missing or refused, taking one from each account in turn. So no
    *  account can push another's out of a shortened list. `strangers` keep failing to log in, but have neither
-   *  logged in before nor named a configured user. */
-  states(now: Millis): { absent: EdgeServer[]; strangers: ServerState[] } {
+   *  logged in before nor named a configured user. `lacksRoute` says whether a box is out of our sight. */
+  states(now: Millis, lacksRoute = false): { absent: EdgeServer[]; strangers: ServerState[] } {
     const { failing } = this.#refused;
-    const attempts = Map.groupBy(failing, ({ name, host }) => `${name}\n${host}`);
+    const attempts = Map.groupBy(failing, ({ name, host, fault }) => (fault ? host : `${name}\n${host}`));
     const explained = new Set<RefusedEdge>();
     const known = [...this.#absent].flatMap((entry): EdgeServer[] => {
-      const { account, name, host, since } = entry;
-      const own = attempts.get(`${name}\n${host}`)?.filter((each) => (each.account ?? account) === account);
-      for (const each of own ?? []) explained.add(each);
-      const state = own?.length ? "refused" : "missing";
-      return now - since! < ABSENT_MILLIS ? [] : [{ account, name: name || host, host, state, since }];
+      const { account, name, host, since, isUnseen } = entry;
+      const logins = attempts
+        .get(`${name}\n${host}`)
+        ?.filter((each) => (each.account ?? account) === account);
+      const own = [...(logins ?? []), ...(attempts.get(host) ?? [])];
+      for (const each of own) explained.add(each);
+      const state = own.length > 0 ? "refused" : isUnseen && lacksRoute ? "unseen" : "missing";
+      const edge = { account, name: name || host, host, state, since, fault: own[0]?.fault } as const;
+      return now - since! < ABSENT_MILLIS ? [] : [edge];
     });
     const others = failing
       .filter((each) => !explained.has(each) && now - each.since >= ABSENT_MILLIS)
-      .map(({ account, name, host, since }) => {
-        return { account, name: name || host, host, state: "refused", since } as const;
+      .map(({ account, name, host, since, fault }) => {
+        // If no edge server has ever logged in, our own TLS settings may be what keeps all of them out.
+        const owner = account ?? (fault !== undefined && this.#entries.size === 0 ? "" : null);
+        return { account: owner, name: name || host, host, state: "refused", since, fault } as const;
       });
     const named = others.flatMap(({ account, ...edge }) => (account === null ? [] : { ...edge, account }));
     return {
@@ -195,6 +218,7 @@ export class EdgeServers {
         heardAt: now,
         firstAt: now,
         isNew: false,
+        isUnseen: true,
         since: now,
       };
       if (host === "" || this.#entries.has(keyOf(entry))) continue;

@@ -3,6 +3,8 @@
 // server forwards. Decision 74 has the reasons.
 
 import { urlKey } from "../../connection/gateway/options.ts";
+import type { LinkFault } from "../../connection/session/close.ts";
+import type { ListenerKind } from "../../connection/tls/settings.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { NameTable } from "../../lib/intern.ts";
 import { isSidecarLogin, namesServer, regionOf } from "../../lib/region-name.ts";
@@ -14,7 +16,7 @@ import type { GatewayRemote } from "../gateway/remotes.ts";
 import type { LeafOptions } from "../leaf/options.ts";
 import type { LeafSession } from "../leaf/session.ts";
 import type { GatewayState } from "../peers/reached-regions.ts";
-import { regionStates } from "../peers/region-states.ts";
+import { dialedGateways, regionStates } from "../peers/region-states.ts";
 import type { Routes } from "../peers/routes.ts";
 import type { RouteSession } from "../route/session.ts";
 import { ClusterLinks } from "./cluster-links.ts";
@@ -25,6 +27,15 @@ import { RECONNECT_MILLIS, RegionServers } from "./region-servers.ts";
 import { hostIn, ownNameOf, type ServerState } from "./server-state.ts";
 
 const UPDATE_MILLIS: Millis = 1_000;
+
+/** A refused server dials again within this time, even if it backs off. */
+const REFUSAL_MILLIS: Millis = 35_000;
+
+/** The errors of a TLS handshake that a port scanner or a health check does not cause. */
+const TLS_MISTAKE = /certificate|ALERT|unknown_ca|no TLS/i;
+
+/** How the parser's error quotes the start of a TLS handshake. */
+const CLIENT_HELLO = 'at byte 0, near "\\u0016\\u0003';
 
 interface KnownServersCore {
   readonly options: {
@@ -50,6 +61,10 @@ export class KnownServers {
   readonly #regions = new Map<string, RegionServers>();
   /** When each other region was last connected, including those that consist of sidecars. */
   readonly #upAt = new Map<string, Millis>();
+  /** The latest login that our gateway port has refused, by the region that it named. A failed TLS handshake
+   *  names none, and has the key "". Anyone can cause an entry, so it only explains an outage, and is no
+   *  problem by itself. */
+  readonly #refusals = new Map<string, LinkFault & { readonly at: Millis }>();
   #updatesAt: Millis = 0;
   /** The accounts with which the absent edge servers were last compared. */
   #users: ConfiguredUsers | null = null;
@@ -78,7 +93,34 @@ export class KnownServers {
     // Only a server's CONNECT has an id. Clients and gateways that have dialed the wrong port do not count.
     if (serverId === "" || lang !== "" || gateway !== "" || isSidecarLogin(asked.cluster, serverName)) return;
     const login = { host, name: ownNameOf({ serverId, serverName }), account: this.#accountOf(asked) };
-    if (this.#reportsEdges) this.edges.loginFailed(login, this.core.now());
+    if (this.reportsEdges) this.edges.loginFailed(login, this.core.now());
+  }
+
+  leafEnded(session: LeafSession, now: Millis): void {
+    this.peers.remove(session, now);
+    if (!session.solicited && session.lastError.includes(CLIENT_HELLO))
+      this.handshakeFailed("leaf", session.remote.ip, "this port has no TLS");
+  }
+
+  gatewayRefused(gateway: string, host: string, fault: LinkFault): void {
+    const region = regionOf(gateway);
+    const isKnown = [gateway, region].some((name) => this.core.gateways?.remotes.all.has(name));
+    const why = `logins from ${host} fail here: ${peerText(fault.why)}`;
+    if (isKnown || gateway === "")
+      this.#refusals.set(region, { reason: fault.reason, why, at: this.core.now() });
+  }
+
+  handshakeFailed(kind: ListenerKind, host: string, error: string): void {
+    // Anything may cause a timeout, so it counts only from where an edge server is expected.
+    const isExpected = kind === "leaf" && error.endsWith("timeout") && this.edges.isAbsentAt(host);
+    if (!isExpected && !TLS_MISTAKE.test(error)) return;
+    // An alert about a certificate comes from the peer, so it is about ours.
+    const isOurs = /ALERT.*(CERTIFICATE|UNKNOWN_CA)/.test(error);
+    const why = `TLS handshake error: ${isOurs ? "the peer refuses our certificate" : peerText(error)}`;
+    const fault = { reason: "TLS Handshake Failure", why } as const;
+    if (kind === "gateway") this.gatewayRefused("", host, fault);
+    else if (kind === "leaf" && this.reportsEdges)
+      this.edges.loginFailed({ host, name: "", account: null, fault }, this.core.now());
   }
 
   #accountOf({ user, nkey }: LeafConnect): string | null {
@@ -98,6 +140,8 @@ export class KnownServers {
     this.#updatesAt = now + UPDATE_MILLIS;
     const isComplete = this.peers.isComplete(now);
     this.cluster.update();
+    for (const [region, { at }] of this.#refusals)
+      if (now - at >= REFUSAL_MILLIS) this.#refusals.delete(region);
     this.#updateInbounds(now);
     this.peers.share(now);
     this.links.share();
@@ -119,7 +163,7 @@ export class KnownServers {
     }
     edges.reviewRefused(now);
     // An edge server that has left may now be connected to a server that does not tell us.
-    if (!isComplete || !this.#reportsEdges) edges.forgetAbsent(() => true);
+    if (!isComplete || !this.reportsEdges) edges.forgetAbsent(() => true);
   }
 
   /** The edge servers of a removed account cannot return. An operator's accounts are loaded only on demand,
@@ -130,7 +174,7 @@ export class KnownServers {
   }
 
   /** The edge servers of a pair of sidecars move to the other sidecar at each failover. */
-  get #reportsEdges(): boolean {
+  get reportsEdges(): boolean {
     return this.core.pair === null && this.core.options.leaf?.listen?.reportsMissing === true;
   }
 
@@ -171,7 +215,45 @@ export class KnownServers {
   /** Returns the servers of another region, sorted by name. */
   ofRegion(region: string): ServerState[] {
     const states = this.#regions.get(region)?.states(this.core.now()) ?? [];
-    return [...states, ...this.#sidecarsOf(region)].sort(byName);
+    const shown = states.map((server): ServerState => {
+      const isUnseen = server.state === "cut off" && this.#mayBeUnseen(region, server.since!);
+      return isUnseen ? { ...server, state: "unseen" } : server;
+    });
+    return [...shown, ...this.#sidecarsOf(region)].sort(byName);
+  }
+
+  edgeStates(): ReturnType<EdgeServers["states"]> {
+    const now = this.core.now();
+    return this.edges.states(now, this.cluster.unseenSince(now) !== NEVER);
+  }
+
+  /** Why the servers of a region fail to log in here; undefined if none has failed recently. */
+  refusalOf(region: string): LinkFault | undefined {
+    return this.#refusals.get(region) ?? this.#refusals.get("");
+  }
+
+  /** Whether a region that we reach has no connection to us, but may have one to an absent box. */
+  isUnseen(region: string): boolean {
+    const { gateways } = this.core;
+    const isDialed = gateways !== null && [...dialedGateways(gateways)].map(regionOf).includes(region);
+    if (!isDialed || this.isReconnecting(region)) return false;
+    return this.#mayBeUnseen(region, this.#upAt.get(region) ?? this.core.now());
+  }
+
+  /** Names the regions and servers whose messages do not arrive, and that may be connected to such a box. */
+  unseen(): string[] {
+    const isUnseen = ({ state }: ServerState): boolean => state === "unseen";
+    const ofRegions = [...regionStates(this.core)].flatMap(([region, { state }]) => {
+      if (state !== "up") return this.isUnseen(region) ? [peerText(region)] : [];
+      return this.ofRegion(region).flatMap((server) => (isUnseen(server) ? server.name : []));
+    });
+    return [...ofRegions, ...this.edgeStates().absent.flatMap((edge) => (isUnseen(edge) ? edge.name : []))];
+  }
+
+  /** A missing route explains neither what was missing before it, nor what we refuse ourselves. */
+  #mayBeUnseen(region: string, since: Millis): boolean {
+    const lostAt = this.cluster.unseenSince(this.core.now());
+    return since >= lostAt - 2 * UPDATE_MILLIS && this.refusalOf(region) === undefined;
   }
 
   /** Returns this server and the others of its cluster or pair, sorted by name. */

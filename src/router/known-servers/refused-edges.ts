@@ -1,6 +1,7 @@
 // Tracks the hosts whose leaf node logins keep failing. Anyone can cause an entry here, so the entries are
 // kept apart from the edge servers that have logged in, and a new one never replaces an older one.
 
+import type { LinkFault } from "../../connection/session/close.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { ABSENT_EDGES_MAX, REFUSED_HOSTS_MAX } from "../../lib/limits.ts";
 import { ABSENT_MILLIS } from "./server-state.ts";
@@ -19,6 +20,8 @@ export interface FailedLogin {
   readonly name: string;
   /** The account of the user that it named, or null if no such user is configured. */
   readonly account: string | null;
+  /** Why its TLS handshake has failed. It has then claimed neither a name nor a user. */
+  readonly fault?: LinkFault | undefined;
 }
 
 export interface RefusedEdge extends FailedLogin {
@@ -38,15 +41,13 @@ export class RefusedEdges {
 
   add(login: FailedLogin, now: Millis): void {
     const hosts = this.#accounts.get(login.account) ?? new Map<string, RefusedEdge>();
-    const known = hosts.get(login.host);
+    const key = login.fault === undefined ? login.host : `${login.host} TLS`;
+    const known = hosts.get(key);
     if (known !== undefined) {
       known.lastAt = now;
       known.attempts++;
     } else if (hosts.size < REFUSED_HOSTS_MAX && this.#size < ABSENT_EDGES_MAX) {
-      this.#accounts.set(
-        login.account,
-        hosts.set(login.host, { ...login, since: now, lastAt: now, attempts: 1 }),
-      );
+      this.#accounts.set(login.account, hosts.set(key, { ...login, since: now, lastAt: now, attempts: 1 }));
       this.#size++;
     }
   }
@@ -67,7 +68,7 @@ export class RefusedEdges {
   forget(isOver: (edge: RefusedEdge) => boolean): boolean {
     const before = this.#size;
     for (const [account, hosts] of this.#accounts) {
-      for (const [host, edge] of hosts) if (isOver(edge) && hosts.delete(host)) this.#size--;
+      for (const [key, edge] of hosts) if (isOver(edge) && hosts.delete(key)) this.#size--;
       if (hosts.size === 0) this.#accounts.delete(account);
     }
     return this.#size < before;

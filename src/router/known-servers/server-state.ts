@@ -1,6 +1,7 @@
 // The states in which another server can be, and how long each of them takes to reach.
 
 import { parseGatewayUrl } from "../../connection/gateway/options.ts";
+import type { LinkFault } from "../../connection/session/close.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { peerText } from "../../protocol/route-peers.ts";
 
@@ -18,8 +19,11 @@ export interface ServerState {
   /** - away: it is absent, but not for long, or its whole region is down.
    *  - missing: it has left and not returned, or it has never come up.
    *  - cut off: its region lists it as running, but it has no connection to our cluster.
+   *  - unseen: it may be connected to a server of our cluster to which we have no route.
    *  - refused: its logins keep failing. */
-  readonly state: "up" | "away" | "missing" | "cut off" | "refused";
+  readonly state: "up" | "away" | "missing" | "cut off" | "unseen" | "refused";
+  /** Why the latest attempt to connect has failed, or else why its connection has closed, if known. */
+  readonly fault?: LinkFault | undefined;
   /** When it left, or when its logins began to fail; null while it is up. */
   readonly since: Millis | null;
 }

@@ -6,6 +6,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { NO_ADDRESSES, type RouteInfo, type ServerAddresses } from "../../protocol/route-documents.ts";
 import { routeGossipLine, routeInfoLine, routeUrl } from "../../protocol/route-writer.ts";
 import { parseRouteUrl } from "../route/options.ts";
+import type { RouteRemote } from "../route/remotes.ts";
 import type { RouteSession } from "../route/session.ts";
 import type { Routes } from "./routes.ts";
 import type { RoutesCore } from "./routes-core.ts";
@@ -35,13 +36,13 @@ export class ClusterGossip {
     }
   }
 
-  /** Dials a server that another one has introduced. */
-  learn({ serverId, url: text, authRequired, gossipMode }: RouteInfo, now: Millis): void {
+  /** Dials a server that another one has introduced. Returns undefined if that is not needed or possible. */
+  learn({ serverId, url: text, authRequired, gossipMode }: RouteInfo, now: Millis): RouteRemote | undefined {
     const { identity, user, password } = this.routes.options!;
     const url = parseRouteUrl(text);
-    if (url === null || serverId === identity.serverId || this.routes.isConnected(serverId)) return;
+    if (url === null || serverId === identity.serverId || this.routes.isConnected(serverId)) return undefined;
     const login = authRequired ? { user, password: password && currentOf(password) } : {};
-    this.routes.remotes.learn({ ...url, ...login }, gossipMode, now);
+    return this.routes.remotes.learn({ ...url, ...login }, gossipMode, now);
   }
 
   /** Returns the client URLs of this cluster's servers. The list is empty if they are not advertised. */

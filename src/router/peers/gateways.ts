@@ -249,6 +249,9 @@ export class Gateways implements InboundHost, OutboundHost {
     if (refusal === "waits") return refusal;
     const remote = this.remotes.all.get(login.asked.gateway);
     if (refusal !== null) {
+      // Other regions may read this text, so only the log says what is wrong with the login.
+      const fault = { reason: refusal.reason, why: refusal.answer };
+      this.core.knownServers.gatewayRefused(login.asked.gateway, from.remote.ip, fault);
       if (refusal.isUnknownHost)
         remote?.refusedServer.refused(login, from.remote.ip, remote.urls.all, this.core.now());
       return refusal;

@@ -375,7 +375,7 @@ export class Leafs implements AcceptedLeafHost, SolicitedLeafHost {
 
   leafEnded(session: LeafSession, reason: CloseReason, now: Millis): void {
     this.all.delete(session);
-    this.core.knownServers.peers.remove(session, now);
+    this.core.knownServers.leafEnded(session, now);
     this.core.pair?.leafLogins.remove(session);
     this.duplicates.left(session);
     if (session instanceof LeafAccepted) this.core.logins.members.remove(session);

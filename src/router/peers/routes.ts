@@ -176,14 +176,14 @@ export class Routes implements RouteHost, RouteTable {
     this.#waiting.delete(session);
     const isFirst = !this.isConnected(serverId);
     this.ready = [...this.ready, session];
-    this.remotes.ready(session, now);
+    this.remotes.ready(session);
     this.#poolCheck.routeReady(session, now);
     const { slot } = session.share;
     const whose = typeof slot === "string" ? ` for account "${slot}"` : "";
     const line = `${name} - Route to server "${serverName}" (${serverId}) registered${whose}`;
     this.core.environment.log.info(line, { ...fields, peer: serverName });
+    if (session.solicited === null) this.core.knownServers.cluster.joined(session);
     if (!isFirst) return "ready";
-    this.core.knownServers.cluster.joined(session, info);
     this.gossip.introduce(session, info);
     if (session.peer.isIsthmus && this.core.hasGateways)
       session.egress.text(routeReplyKeyLine(this.options!.identity.serverId, this.core.replyKeys.own));
@@ -191,6 +191,11 @@ export class Routes implements RouteHost, RouteTable {
     this.gossip.addressesChanged(session.peer.addresses, now);
     this.gossip.announceIfLame(session);
     return "ready";
+  }
+
+  routeAccepted(session: RouteSession, now: Millis): void {
+    this.remotes.accepted(session, now);
+    this.core.knownServers.cluster.joined(session);
   }
 
   isConnected(serverId: string): boolean {
@@ -217,7 +222,7 @@ export class Routes implements RouteHost, RouteTable {
     if (info.moveId !== "") this.#accountMoves(session, info);
     else if (info.gateway !== "")
       this.core.gateways?.advertisedByRoute(session, info.gateway, info.gatewayUrls, now);
-    else if (info.serverId !== session.peer.serverId) this.gossip.learn(info, now);
+    else if (info.serverId !== session.peer.serverId) this.#introduced(info, now);
     else if (info.regionServers !== null) session.identified({ regionServers: info.regionServers });
     else if (info.replyKey !== "") this.core.replyKeys.learn(info.replyKey);
     else if (info.peerChanges !== null)
@@ -226,6 +231,11 @@ export class Routes implements RouteHost, RouteTable {
       this.core.knownServers.cluster.leaving(info.serverId);
       this.gossip.lameDuckReceived(session, now);
     }
+  }
+
+  #introduced(info: RouteInfo, now: Millis): void {
+    const remote = this.gossip.learn(info, now);
+    if (remote !== undefined) this.core.knownServers.cluster.introduced(info, remote, now);
   }
 
   /** Another server has moved an account to a dedicated route. It does not withdraw the account's interest on

@@ -128,6 +128,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     if (session.solicited !== null) this.#sendInfo(session.compression);
     const { serverId, serverName, version, proto, headers, origins, isIsthmus, addresses } = info;
     const capabilities = { version, proto, headers, origins, isIsthmus };
+    session.identified({ url: info.url, host: info.host, port: info.port });
     session.identified({ serverId, serverName, hash: bytesOf(hash6(serverId)), addresses, ...capabilities });
     if (!origins.removes) session.reader.verbs = OLD_ROUTE;
     this.#register(info, now);

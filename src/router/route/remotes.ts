@@ -4,7 +4,7 @@
 import { Remote, Remotes, type RemotesEnvironment } from "../../connection/dialing/remotes.ts";
 import type { ServerUrl } from "../../connection/dialing/server-url.ts";
 import { isAddress, tlsNameOf } from "../../connection/dialing/tls-name.ts";
-import type { CloseReason } from "../../connection/session/close.ts";
+import { type CloseReason, missingTlsHint } from "../../connection/session/close.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { IMPLICIT_ROUTE_MAX, REDIAL_MILLIS, REDIAL_MILLIS_MAX } from "../../lib/limits.ts";
 import { authority } from "../../lib/system-error.ts";
@@ -78,19 +78,26 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
   }
 
   /** Dials a server that a member of the cluster has announced. */
-  learn(url: ServerUrl, gossipMode: GossipMode, now: Millis): void {
+  learn(url: ServerUrl, gossipMode: GossipMode, now: Millis): RouteRemote | undefined {
     const learned = [...this.all.values()].filter(({ isExplicit, slot }) => !isExplicit && slot === 0);
     if (learned.length < IMPLICIT_ROUTE_MAX) this.#add({ url, isExplicit: false, gossipMode, slot: 0 });
+    const remote = this.all.get(authority(url.host, url.port));
     this.tick(now);
+    return remote;
   }
 
   /** Call it when a route has completed its handshake, whichever end opened it. */
-  ready(session: RouteSession, now: Millis): void {
+  ready(session: RouteSession): void {
     const remote = this.#remoteOf(session);
     if (remote === undefined) return;
     remote.serverId = session.peer.serverId;
-    remote.connected(this.log, `route "${remote.name}"`, now);
     this.#addPool(remote, session.share.size);
+  }
+
+  /** Call it when the other server has accepted our login. Only that ends an outage. */
+  accepted(session: RouteSession, now: Millis): void {
+    const remote = this.#remoteOf(session);
+    remote?.connected(this.log, `route "${remote.name}"`, now);
   }
 
   /** Call it when a route has ended, whichever end opened it. `isServed` means that another route to the same
@@ -109,8 +116,15 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
       remote.enter("joined");
       return this.#addPool(remote, share.size);
     }
-    if (ready) return this.#waitAfterLoss(remote, now);
+    if (session.isAccepted) return this.#waitAfterLoss(remote, now);
     remote.lastError = lastError || reason;
+    if (ready && lastError === "") {
+      // A nats-server closes a duplicate route without an error, so this is neither logged nor given up.
+      remote.outage.failed(reason, now);
+      return this.#waitAfterLoss(remote, now);
+    }
+    if (serverId === "" && remote.serverId === "" && !session.options.identity.tlsRequired)
+      remote.lastError += missingTlsHint(reason, lastError);
     this.tryNext(remote, now);
   }
 

@@ -35,7 +35,7 @@ const NOTHING = new Uint8Array(0);
 type InfoField = "serverId" | "serverName" | "version" | "proto" | "headers" | "origins" | "isIsthmus";
 
 /** What the other server has said about itself. Later INFOs change only `addresses` and `regionServers`. */
-interface RoutePeer extends Pick<RouteInfo, InfoField | "addresses"> {
+interface RoutePeer extends Pick<RouteInfo, InfoField | "addresses" | "url" | "host" | "port"> {
   /** The hash of the other server's id, which identifies it in routed replies. */
   readonly hash: Uint8Array;
   /** The login that the other server presented; null if this server opened the connection. */
@@ -66,6 +66,8 @@ export interface RouteHost {
    *  pool. Returns "duplicate" if another route to that server stays, and "waits" if the other end must
    *  decide which route stays. After "waits", the session is resumed if its route is the one that stays. */
   routeReady(session: RouteSession, info: RouteInfo, now: Millis): "ready" | "duplicate" | "waits";
+  /** The other server has accepted the login on a route that we dialed. */
+  routeAccepted(session: RouteSession, now: Millis): void;
   /** Handles an INFO after the handshake: about the sending server, about a third server, or about a
    *  gateway. */
   infoReceived(session: RouteSession, info: RouteInfo, now: Millis): void;
@@ -88,7 +90,8 @@ export class RouteSession extends CompressibleSession {
   readonly share: PoolShare;
   /** The other server is known, and no other connection to it carries the same accounts. */
   ready = false;
-  /** The other server has sent a line since the route became ready, so it uses this connection too. */
+  /** The other server has sent a line other than -ERR since the route became ready, so it uses this
+   *  connection too. */
   isMutual = false;
   /** Subjects that the other server may send, and that it may get. */
   readonly in: SubjectFilter;
@@ -137,6 +140,12 @@ export class RouteSession extends CompressibleSession {
   /** Until the other server has identified itself, its names are empty and it has no capabilities. */
   get peer(): RoutePeer {
     return this.#peer;
+  }
+
+  /** Whether the login has succeeded. A server sends its INFO before it checks our login, so a route that we
+   *  dialed is ready even if it is about to be refused. */
+  get isAccepted(): boolean {
+    return this.ready && (this.solicited === null || this.isMutual);
   }
 
   /** Records what the handshake or a later INFO says about the other server. */
@@ -272,7 +281,10 @@ export class RouteSession extends CompressibleSession {
   // ---- control lines ----
 
   protected onLine(op: Op, now: Millis): void {
-    this.isMutual ||= this.ready;
+    if (this.ready && !this.isMutual && op !== Op.Err && op !== Op.Broken) {
+      this.isMutual = true;
+      if (this.solicited !== null) this.host.routeAccepted(this, now);
+    }
     if (this.#handshake.takes(op, now)) return;
     switch (op) {
       case Op.Broken:

@@ -259,8 +259,9 @@ export class Destination extends ResumableRemote<never> {
   /** Records that a connection has started to hold its messages. `isPlanned` is true for an orderly failover,
    *  which is not logged as a lost connection. */
   interrupted(session: DialedSession, why: string, isPlanned: boolean, now: Millis): void {
-    if (isPlanned) this.history.pushOver({ at: now, what: "paused", why });
-    else this.paused(session, this.#linkWords, why, now);
+    if (isPlanned) return void this.history.pushOver({ at: now, what: "paused", why });
+    session.noteBreak(why, now);
+    this.paused(session, this.#linkWords, why, now);
   }
 
   /** Records that a connection delivers messages again. `failoverCause` says why it failed over, and is null

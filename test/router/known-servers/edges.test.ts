@@ -11,7 +11,7 @@ import { ownReport } from "../../../src/monitoring/status/problems/own-report.ts
 import { problemsOf } from "../../../src/monitoring/status/problems/problems.ts";
 import { EdgeServers } from "../../../src/router/known-servers/edge-servers.ts";
 import { readPrometheus } from "../../monitoring/prometheus.ts";
-import { Box } from "./support.ts";
+import { Box, NO_ROUTE } from "./support.ts";
 
 const MISSING = "edge missing: 1 edge server left and did not return: edge-1 (10.0.0.7)";
 const REFUSED = "edge refused: 1 edge server cannot log in: edge-1 (10.0.0.7)";
@@ -83,7 +83,9 @@ describe("an edge server", () => {
     expect([box.status.edges!.connected, box.problems]).toEqual([1, []]);
     route.disconnect();
     box.pass(50);
-    expect([box.status.edges!.connected, box.problems.at(-1)]).toEqual([0, MISSING]);
+    expect([box.status.edges!.connected, box.problems]).toEqual([0, [`${NO_ROUTE} edge-1`]]);
+    box.core.knownServers.dismiss("gw-2");
+    expect(box.problems).toEqual([MISSING]);
   });
 
   test("is made known to a box that joins later, even in a large fleet with the longest names", () => {

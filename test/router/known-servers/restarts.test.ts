@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { reportLine } from "../../../src/protocol/report.ts";
 import { url } from "../../support/test-server.ts";
-import { Box, WITH_B } from "./support.ts";
+import { Box, NO_ROUTE, WITH_B } from "./support.ts";
 
 const ONE_WAY = "region down: B does not connect to this server, so its messages do not arrive";
 
@@ -51,7 +51,7 @@ describe("when the box stops to which a region is connected", () => {
     box.pass(3);
     expect([...box.everReported]).toEqual([]);
     box.pass(3);
-    expect(box.problems).toEqual([ONE_WAY]);
+    expect(box.problems).toEqual([`${NO_ROUTE} B`]);
   });
 
   test("two short interruptions of a region of boxes are not reported, even if two checks see them", () => {

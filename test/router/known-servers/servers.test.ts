@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { REFUSED_DIAL } from "../../support/dial-failure.ts";
 import { routeInfoOf, url } from "../../support/test-server.ts";
-import { Box, WITH_B } from "./support.ts";
+import { Box, NO_ROUTE, WITH_B } from "./support.ts";
 
 const CUT_OFF = "server cut off: no messages arrive from n2 (n2.b), which B lists as running";
 
@@ -68,7 +68,9 @@ describe("a server of another region", () => {
       expect([each.serversOf("B"), [...each.everReported]]).toEqual([["n1 up", "n2 up"], []]);
     route.disconnect();
     box.pass(50);
-    expect(box.problems).toEqual([CUT_OFF, "server missing: not connected to gw-2 of this cluster"]);
+    expect([box.problems, box.status.problems[0]!.critical]).toEqual([[`${NO_ROUTE} n2`], true]);
+    box.core.knownServers.dismiss("gw-2");
+    expect(box.problems).toEqual([CUT_OFF]);
   });
 
   const QUIET: [string, (box: Box) => unknown][] = [

@@ -117,6 +117,9 @@ export class Box extends TestServer {
   }
 }
 
+export const NO_ROUTE =
+  "server cut off: not connected to gw-2 of this cluster: Client Closed; so no messages arrive from";
+
 export const WITH_B = { gateway: { remotes: [{ name: "B", urls: [url("lb.b")] }] } };
 
 function listOf(hosts: readonly string[]): object {

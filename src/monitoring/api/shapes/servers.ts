@@ -57,7 +57,7 @@ export interface Problem {
   readonly account?: string;
   /** What the problem is about: a region, a server, a file or a subject. */
   readonly about?: string;
-  /** Only for a tunnel: the hop on the messages' path that is at fault. */
+  /** For a tunnel or a route: the hop on the messages' path that is at fault. */
   readonly hop?: Hop;
   /** `reason` and `remedy` are sentences without a full stop. */
   readonly reason: string;

@@ -50,6 +50,8 @@ export const REMEDIES = {
     "read its log, check its certificate and the firewalls from its host to this gateway port, and list this region in its gateways",
   "edge missing":
     "check it and its network; if it was removed, run isthmus dismiss; if edges come and go, set leafnodes.report_missing: false",
+  "link unstable": "read the logs at both ends of the link, and check the network between them",
+  "edge unstable": "read that edge server's log, and check the network between it and this server",
   "edge refused": "correct the user, password or credentials in the edge server's remote, or allow them here",
   "unknown edge refused": "if it is yours, correct its user or credentials; otherwise block its address",
   "system account differs":
@@ -159,6 +161,10 @@ const CONNECTION_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "region down",
   "server down",
   "server missing",
+  "server cut off",
+  "link unstable",
+  "edge unstable",
+  "edge refused",
   "cluster down",
   "local server down",
   "account down",
@@ -178,16 +184,32 @@ export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/^Dial Failed.*own gateway port/, "open that region's gateway port in the firewalls along the path"],
   [
     /it may require TLS/,
-    "if the other side uses TLS, add gateway.tls here; otherwise check that its servers are running and responding, and check the network",
+    "if the other side uses TLS, add gateway.tls here, or cluster.tls for a route; otherwise check that it responds, and check the network",
+  ],
+  [
+    /does not look like a TLS handshake|port has no TLS/,
+    "that port does not use TLS: give both sides a tls block or neither, or correct the port in the URL",
+  ],
+  [
+    /^(Cluster Name Conflict|Duplicate (Server Name|Remote Leaf))/,
+    "give each server its own server_name, and all servers of a cluster the same cluster.name",
+  ],
+  [
+    /^(?!TLS|Authentication).*which advertises/,
+    "correct cluster.advertise on that server, or open that address in the firewalls; if the server is gone, run isthmus dismiss",
   ],
   [/^Account Mismatch/, "give the remote a login of its own account, or correct the name of the account"],
   [/^(Wrong Gateway|Incorrect Port)/, "the URL leads to another server or another kind of port: correct it"],
   [
     /^(Authentication (Failure|Expired)|Credentials Revoked)/,
-    "the other side refuses the login: correct the user, password or credentials here, or allow them there",
+    "one side refuses the login: correct the user, password or credentials on the side that dials, or allow them on the other",
   ],
   [
-    /^(TLS Handshake Failure|: TLS handshake error)(?!.*timeout)/,
+    /TLS handshake.*(timeout|closed)|closed during the handshake/,
+    "the TLS handshake does not finish: check each side's certificate and ca_file; if they are right, lower the MTU or clamp the MSS",
+  ],
+  [
+    /^(TLS Handshake Failure|: TLS handshake error)/,
     "check that each side's certificate is valid, has the dialed name, and is signed by a CA in the ca_file of the other side",
   ],
   [
@@ -200,18 +222,36 @@ export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /^Dial Failed.*(i\/o timeout|is unreachable)/,
-    "the address does not answer: check that its host is up, and check the firewalls and routes along the path",
+    "the address does not answer: check that its host is up, and check the firewalls and routes on the path",
+  ],
+  [
+    /^(Client Closed|Read Error|Write Error|Not Resumed)/,
+    "the other side, a proxy or a firewall closes the connection: read that side's log, and check the network",
+  ],
+  [
+    /^Stale Connection/,
+    "the other side does not answer: check that it is not frozen, and that the network drops no packets",
   ],
 ];
+
+const AS_OUTAGE: Partial<Record<Found["kind"], Found["kind"]>> = {
+  "imports unknown": "account down",
+  "server missing": "server down",
+  "server cut off": "server down",
+};
+
+/** The codes that are left when a server has been removed for good. */
+const UNANSWERED = /^(Dial Failed|Client Closed|Read Error|Stale Connection)$/;
 
 /** Returns the remedy for a problem. `code` and `reason` may come from another region, so they are only used
  *  to select one of our own texts, and are never copied into the remedy. */
 export function remedyOf(kind: Found["kind"], code = "", reason = ""): string {
   if (!CONNECTION_KINDS.has(kind)) return REMEDIES[kind];
   const [, ofCause] = CAUSE_REMEDIES.find(([words]) => words.test(`${code}: ${reason}`)) ?? [];
-  // An "imports unknown" problem with a code means that the `inspect` remote is not connected. It gets the
-  // remedy for "account down", because its own remedy is about permissions and would not help.
-  return ofCause ?? REMEDIES[kind === "imports unknown" && code !== "" ? "account down" : kind];
+  // With a code, the problem is a failed connection, for which the remedies of some kinds would not help.
+  const remedy = ofCause ?? REMEDIES[(code !== "" && AS_OUTAGE[kind]) || kind];
+  const mayBeGone = kind === "server missing" && UNANSWERED.test(code) && !/dismiss|TLS/.test(remedy);
+  return mayBeGone ? `${remedy}; if it is gone, run isthmus dismiss` : remedy;
 }
 
 /** Whether we know this kind. A report may contain other kinds if its sender is newer or malicious. */

@@ -9,9 +9,11 @@ import { credentialsProblems } from "../../../router/auth/credentials-problems.t
 import type { LeafRemote } from "../../../router/leaf/hub-session.ts";
 import { regionStates } from "../../../router/peers/region-states.ts";
 import type { PairStatus } from "../../../router/sidecar/failover/status.ts";
+import type { AnyCore } from "../../../server/any-core.ts";
 import type { Core } from "../../../server/router-core.ts";
 import { outageText, remoteState } from "../remote-state.ts";
 import type { Found } from "./kinds.ts";
+import { withFault } from "./servers.ts";
 import { noProgress } from "./throughput.ts";
 
 export const LINK_CHECKS = [
@@ -128,10 +130,12 @@ function* gatewaysDown(core: Core): Iterable<Found> {
   for (const [about, { configured, gateways }] of missing) {
     if (!configured && about !== unlisted[0]![0]) continue;
     const remote = down.find(({ name }) => regionOf(name) === about);
+    if (remote === undefined && core.knownServers.isUnseen(about)) continue;
+    const silence = `${about} does not connect to this server, so its messages do not arrive`;
     const oneWay = gateways.some((name) => core.remotes?.all.has(name))
-      ? `${about} does not connect to this server, so its messages do not arrive`
-      : `${about} connects to this server, which has no address for it`;
-    const { reason, ...outage } = remote === undefined ? { reason: oneWay } : outageOf(core, remote);
+      ? withFault(silence, core.knownServers.refusalOf(about))
+      : { reason: `${about} connects to this server, which has no address for it` };
+    const { reason, ...outage } = remote === undefined ? oneWay : outageOf(core, remote);
     const more = configured || unlisted.length === 1 ? "" : `; ${unlisted.length} unlisted regions are down`;
     // A restart of one server interrupts the region for a second. "server down" begins as a notice.
     const kind = core.knownServers.isReconnecting(about) ? "server down" : "region down";
@@ -146,10 +150,10 @@ function* gatewaysDown(core: Core): Iterable<Found> {
 }
 
 /** Finds servers whose login we refuse while their region is otherwise connected. */
-function* refusedServers(core: Core): Iterable<Found> {
-  for (const { name, refusedServer } of core.remotes?.all.values() ?? []) {
+export function* refusedServers(core: AnyCore): Iterable<Found> {
+  for (const { name, refusedServer } of core.regions.remotes.values()) {
     const reason = refusedServer.reasonAt(core.now());
-    if (reason !== null && regionStates(core).get(regionOf(name))?.state === "up")
+    if (reason !== null && core.regions.states().get(regionOf(name))?.state === "up")
       yield { kind: "server down", about: `a server of ${regionOf(name)}`, reason };
   }
 }

@@ -44,6 +44,7 @@ const PROTECTION_GAPS: ReadonlySet<string> = new Set<Found["kind"]>([
 const OF_EDGES: ReadonlySet<string> = new Set<Found["kind"]>([
   "edge missing",
   "edge refused",
+  "edge unstable",
   "unknown edge refused",
 ]);
 

@@ -10,6 +10,7 @@ import type { Core } from "../../../server/router-core.ts";
 import type { TunnelCore } from "../../../server/tunnel-core.ts";
 import type { Problem } from "../../api/shapes/servers.ts";
 import { CLUSTER_CHECKS } from "./cluster.ts";
+import { withUnstableLinks } from "./health.ts";
 import { HUB_CHECKS } from "./hubs.ts";
 import { JETSTREAM_CHECKS } from "./jetstream.ts";
 import { type Found, remedyOf } from "./kinds.ts";
@@ -20,7 +21,7 @@ import { PAIR_CHECKS } from "./pairs.ts";
 import { processProblems, type SelfCheckResults, selfCheckProblems } from "./process.ts";
 import { QUEUE_GROUP_CHECKS } from "./queue-groups.ts";
 import { slowRoundTrips } from "./round-trips.ts";
-import { SERVER_CHECKS } from "./servers.ts";
+import { clusterServers, SERVER_CHECKS } from "./servers.ts";
 import { isNoticeKind } from "./severity.ts";
 import { CAPACITY_CHECKS, THROUGHPUT_CHECKS } from "./throughput.ts";
 import { TUNNEL_CHECKS } from "./tunnel.ts";
@@ -35,13 +36,14 @@ export interface ProblemSource {
 }
 
 /** A check only reads state that other parts of the server keep. It must be quick with 1,000 accounts, and
- *  yield a bounded number of entries per account. Checks for problems that stop messages come first. */
+ *  yield a bounded number of entries per account. A cause is checked before its symptoms. */
 type Check<Of> = (core: Of) => Iterable<Found>;
 
 /** The checks that apply to both routers and tunnels. */
 const SHARED: readonly Check<AnyCore>[] = [...CAPACITY_CHECKS, ...LIMIT_CHECKS];
 const OF_TUNNEL: readonly Check<TunnelCore>[] = [...TUNNEL_CHECKS, ...SHARED];
 const OF_ROUTER: readonly Check<Core>[] = [
+  clusterServers,
   ...LINK_CHECKS,
   ...HUB_CHECKS,
   ...SERVER_CHECKS,
@@ -65,7 +67,10 @@ export function problemsOf(core: AnyCore): Problem[] {
   // A server that is stopping has closed its connections on purpose. Its peers report it if it stays away.
   if (core.isStopped) return [];
   const found = core.isTunnel ? OF_TUNNEL.map((check) => check(core)) : OF_ROUTER.map((check) => check(core));
-  return found.flatMap((each) => Array.from(each, withRemedy));
+  return withUnstableLinks(
+    core,
+    found.flatMap((each) => [...each]),
+  ).map(withRemedy);
 }
 
 function withRemedy(found: Found): Problem {

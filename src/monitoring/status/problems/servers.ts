@@ -1,15 +1,16 @@
 // Turns the absent servers that src/router/known-servers has found into problems. However many servers are
 // absent, there is one entry for each kind and region.
 
+import type { LinkFault } from "../../../connection/session/close.ts";
 import { timeText } from "../../../lib/go-time.ts";
 import { printableName } from "../../../lib/printable.ts";
 import type { ServerState } from "../../../router/known-servers/server-state.ts";
 import type { Core } from "../../../server/router-core.ts";
 import { many, namesText } from "../../api/format.ts";
+import { outageText } from "../remote-state.ts";
 import type { Found } from "./kinds.ts";
-import { outageOf } from "./links.ts";
 
-export const SERVER_CHECKS = [regionServers, clusterServers, edgeServers];
+export const SERVER_CHECKS = [regionServers, edgeServers];
 
 /** Names are shortened to this many characters, so that a long name does not crowd out the others. */
 const NAME_LENGTH_MAX = 40;
@@ -24,31 +25,38 @@ function* regionServers(core: Core): Iterable<Found> {
       if (all === undefined || (!configured && unlisted.has(state))) continue;
       if (!configured) unlisted.add(state);
       const [name, servers] = [printableName(region), serversText(all)];
+      const cutOff = `no messages arrive from ${servers}, which ${name} lists as running`;
       const reason =
         state === "cut off"
-          ? `no messages arrive from ${servers}, which ${name} lists as running`
-          : `${name} no longer lists ${servers}`;
-      yield { kind: `server ${state}`, ...factsOf(core, all, `servers of ${name}`), reason };
+          ? withFault(cutOff, core.knownServers.refusalOf(region))
+          : { reason: `${name} no longer lists ${servers}` };
+      yield { kind: `server ${state}`, ...factsOf(core, all, `servers of ${name}`), ...reason };
     }
   }
 }
 
-function* clusterServers(core: Core): Iterable<Found> {
-  for (const server of core.knownServers.cluster.states(core.now())) {
-    if (server.state === "up") continue;
-    const peer = `${serversText([server])} of this cluster`;
-    const { reason, code = "Dial Failed" } = server.remote
-      ? outageOf(core, server.remote, peer)
-      : { reason: `not connected to ${peer}` };
-    const found = { ...factsOf(core, [server], ""), reason };
-    // If nothing answers, the server may have been removed. The remedy for the code would not mention that.
-    if (server.state === "missing" && code === "Dial Failed") yield { kind: "server missing", ...found };
-    else yield { kind: server.state === "missing" ? "server missing" : "server down", ...found, code };
+/** The peers that may be connected to an absent server of this cluster are named in that server's entry, and
+ *  get none of their own. */
+export function* clusterServers(core: Core): Iterable<Found> {
+  const absent = core.knownServers.cluster.states(core.now()).filter(({ state }) => state !== "up");
+  const unseen = absent.length === 0 ? [] : core.knownServers.unseen();
+  for (const server of absent) {
+    const { state, fault, advertised, isLeaving } = server;
+    const peer = `${serversText([server])} of this cluster${advertised ? `, which advertises ${advertised}` : ""}`;
+    const isCause = unseen.length > 0 && !isLeaving;
+    const effect = isCause ? `; so no messages arrive from ${namesText(unseen)}` : "";
+    yield {
+      kind: isCause ? "server cut off" : state === "missing" ? "server missing" : "server down",
+      hop: "routes",
+      ...factsOf(core, [server], ""),
+      reason: (fault ? outageText(peer, fault) : `not connected to ${peer}`) + effect,
+      ...(fault && { code: fault.reason }),
+    };
   }
 }
 
 function* edgeServers(core: Core): Iterable<Found> {
-  const { absent, strangers } = core.knownServers.edges.states(core.now());
+  const { absent, strangers } = core.knownServers.edgeStates();
   const { missing = [], refused = [] } = Object.groupBy(absent, ({ state }) => state);
   const lists = [
     ["edge missing", missing, "left and did not return"],
@@ -58,8 +66,12 @@ function* edgeServers(core: Core): Iterable<Found> {
   for (const [kind, all, what] of lists) {
     if (all.length === 0) continue;
     const reason = `${many(all.length, "edge server")} ${what}: ${serversText(all)}`;
-    yield { kind, ...factsOf(core, all, "several edge servers"), reason };
+    yield { kind, ...factsOf(core, all, "several edge servers"), ...withFault(reason, all[0]!.fault) };
   }
+}
+
+export function withFault(text: string, fault: LinkFault | undefined): Pick<Found, "reason" | "code"> {
+  return fault ? { reason: `${text}: ${fault.why || fault.reason}`, code: fault.reason } : { reason: text };
 }
 
 /** `about` identifies the problem, so it does not list several servers, who may come and go. */

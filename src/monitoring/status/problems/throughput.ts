@@ -11,6 +11,7 @@ import { type Bottleneck, RECONNECT_MILLIS } from "../../../wan/link-progress.ts
 import { largestOf } from "../../../wan/queueing/backlog-bound.ts";
 import type { FlowQueue } from "../../../wan/queueing/flow-queue.ts";
 import { topTalkerText } from "../../../wan/queueing/top-talker.ts";
+import { whoseLink } from "./health.ts";
 import type { Found } from "./kinds.ts";
 
 /** These checks are for routers only. A tunnel detects stalls and delays in ../delivery. */
@@ -44,6 +45,11 @@ export function* noProgress(core: AnyCore): Iterable<Found> {
   for (const remote of core.regions.remotes.values()) {
     if (!("stall" in remote) || remote.stall === null || remote.session?.confirmed === true) continue;
     add({ about: remote.name }, remote.stall.since, remote.stall.endedAt);
+  }
+  for (const link of core.linkWatch.all) {
+    const { name, isSilent, health } = link;
+    if (isSilent && (name.kind === "route" || name.kind === "hub"))
+      add(whoseLink(link), health.downSince, NEVER);
   }
   yield* stalls.values();
 }

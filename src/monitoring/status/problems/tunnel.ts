@@ -13,6 +13,7 @@ import { failoverFault, freezeFault } from "../delivery/delivery-faults.ts";
 import { faultOfCluster } from "../delivery/outage-faults.ts";
 import { outageText } from "../remote-state.ts";
 import type { Found } from "./kinds.ts";
+import { refusedServers } from "./links.ts";
 
 export const TUNNEL_CHECKS = [
   deliveryFaults,
@@ -80,15 +81,6 @@ function* serversDown({ tunnel, environment }: TunnelCore): Iterable<Found> {
     const reason = outageText(`a server of ${about}`, outage);
     const hop = isCluster ? "local server" : "remote server";
     yield { kind: "server down", about, hop, reason, code: outage.reason, since };
-  }
-}
-
-/** Finds servers whose login we refuse while their region is reachable. */
-function* refusedServers(core: TunnelCore): Iterable<Found> {
-  for (const [name, region] of core.tunnel.regions) {
-    const reason = region.refusedServer.reasonAt(core.now());
-    if (reason !== null && outageAt(region) === null)
-      yield { kind: "server down", about: `a server of ${name}`, reason };
   }
 }
 

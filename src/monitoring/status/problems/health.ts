@@ -1,0 +1,55 @@
+// Turns the health of the links, which src/server/link-watch.ts measures, into problems.
+
+import type { Millis } from "../../../lib/clock.ts";
+import type { AnyCore } from "../../../server/any-core.ts";
+import type { MeasuredLink } from "../../../server/link-watch.ts";
+import type { Found } from "./kinds.ts";
+import { withFault } from "./servers.ts";
+
+/** An unstable link explains an outage until that has lasted this long. */
+const EXPLAINED_MILLIS: Millis = 10_000;
+
+const HOPS = {
+  route: { hop: "routes" },
+  local: { hop: "local server" },
+  gateway: {},
+  hub: {},
+  edge: {},
+} as const;
+
+/** The kinds that an unstable link causes again and again, for a moment each time. */
+const MOMENTARY_KINDS = /^(region|server|account|cluster|local server) down$/;
+
+/** Lists the unstable links before the other problems, and removes the outages that they explain. All edge
+ *  servers share one entry, and so do unlisted regions, because a peer can invent any number of them. */
+export function withUnstableLinks(core: AnyCore, others: readonly Found[]): Found[] {
+  const now = core.now();
+  // Another problem of the same link, such as packet loss, says better why it keeps falling silent.
+  const hasCause = ({ name, health }: MeasuredLink): boolean =>
+    health.fault?.reason === "Stale Connection" &&
+    others.some(({ kind, about }) => about === name.about && !MOMENTARY_KINDS.test(kind));
+  const links = core.linkWatch.unstable(now).filter((link) => !hasCause(link));
+  const groups = Map.groupBy(links, ({ name: { kind, owner, account, about } }) =>
+    kind === "edge" || owner === "*" ? kind : `${kind}\n${account ?? about}`,
+  );
+  const found = Array.from(groups.values(), (all): Found => {
+    const { name, health } = all[0]!;
+    const share = `was up for ${Math.floor(100 * health.share(now))} % of the last minute`;
+    const more = all.length === 1 ? "" : ` (like ${all.length - 1} more)`;
+    const text = `the link ${name.words}${more} ${share}, with ${health.interruptions(now)} interruptions`;
+    const kind = name.kind === "edge" ? "edge unstable" : "link unstable";
+    const about = name.kind === "edge" && all.length > 1 ? { about: "several edge servers" } : {};
+    return { kind, ...whoseLink(all[0]!), ...about, ...withFault(text, health.fault) };
+  });
+  const explains = ({ name, upAt }: MeasuredLink, { about, account }: Found): boolean => {
+    if (name.kind === "edge" || now - upAt >= EXPLAINED_MILLIS) return false;
+    return name.kind === "hub" && account !== undefined ? account === name.account : about === name.about;
+  };
+  const isExplained = (each: Found): boolean =>
+    MOMENTARY_KINDS.test(each.kind) && links.some((link) => explains(link, each));
+  return [...found, ...others.filter((each) => !isExplained(each))];
+}
+
+export function whoseLink({ name: { kind, about, account } }: MeasuredLink) {
+  return { about, ...HOPS[kind], ...(account === undefined ? {} : { account }) };
+}
