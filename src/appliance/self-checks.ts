@@ -56,7 +56,7 @@ export class SelfChecks implements SelfCheckResults {
 
   start(source: MonitorSource, history: History): void {
     const { core } = source;
-    const losses = new ProblemLosses(source.incidents);
+    const losses = new ProblemLosses(source.incidents, core.environment.clock);
     const slices = new TimeBudget();
     const targets = () => probeTargets(core, this.driver, this.inUse().loaded.configuration);
     this.#logins = new LoginProbes(targets, core.now());

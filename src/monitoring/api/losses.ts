@@ -9,6 +9,8 @@ import type { SuperClusterTotals } from "./shapes/superclusterz.ts";
 export const LOSS_COUNTS = ["lost_messages", "unconfirmed_messages", "unknown_loss_incidents"] as const;
 export type LossCount = (typeof LOSS_COUNTS)[number];
 
+const BRIEF_MILLIS = 10_000;
+
 const CAUSE_TEXTS = {
   max_age: "messages waited longer than max_age",
   max_pending: "the queue for the link was full",
@@ -30,6 +32,12 @@ const CAUSE_TEXTS = {
 } as const;
 
 export type IncidentCause = keyof typeof CAUSE_TEXTS;
+
+/** Whether the incident is only a short interruption, as in a rolling restart, and needs no attention. */
+export function isBrief({ lost_messages: lost, no_link_ms: gapMillis, causes }: RegionLoss): boolean {
+  const isOfLink = (cause: string) => /^(disconnect|no_link|unconfirmed|failover|no_active)$/.test(cause);
+  return lost === 0 && gapMillis < BRIEF_MILLIS && causes.every(isOfLink);
+}
 
 export function lossCountsOf(losses: readonly RegionLoss[]): Record<LossCount, number> {
   return {

@@ -2,6 +2,7 @@
 // and notices, and the losses.
 
 import type { JSX } from "preact";
+import { isBrief } from "../api/losses.ts";
 import type { RegionProblem, Statusz } from "../api/shapes/statusz.ts";
 import type { Superclusterz } from "../api/shapes/superclusterz.ts";
 import { accountsText, ageText, findingsText, unreportedRegions } from "../api/status.ts";
@@ -142,7 +143,8 @@ const LOSSES_MAX = 3;
 /** The losses of the last hour, which remain visible after their cause has ended. */
 export function Losses(): JSX.Element | null {
   const { findings, isTunnel } = useLive();
-  const { losses = [], now = "" } = findings ?? {};
+  const { losses: all = [], now = "" } = findings ?? {};
+  const losses = all.filter((loss) => !isBrief(loss));
   if (losses.length === 0) return null;
   const { state, text, more } = lossFigure(losses);
   const hidden = losses.length - LOSSES_MAX;

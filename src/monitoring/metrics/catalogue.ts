@@ -42,7 +42,7 @@ const PROCESS = {
   ),
   isthmus_unknown_loss_incidents: gauge(
     "region",
-    "Incidents of the last hour in which an unknown number of messages may have been lost.",
+    "Incidents of the last hour in which an unknown number of messages may have been lost, except short interruptions.",
   ),
   isthmus_start_time_seconds: gauge("", "Start time of the server, as Unix time."),
   isthmus_config_load_time_seconds: gauge("", "Time at which the configuration was loaded, as Unix time."),

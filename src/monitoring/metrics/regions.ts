@@ -4,7 +4,7 @@
 import { regionOf } from "../../lib/region-name.ts";
 import { CHANGE_REASONS, type ChangeCause, type PairStatus } from "../../router/sidecar/failover/status.ts";
 import type { AnyCore } from "../../server/any-core.ts";
-import { LOSS_COUNTS, lossCountsOf } from "../api/losses.ts";
+import { isBrief, LOSS_COUNTS, lossCountsOf } from "../api/losses.ts";
 import type { RegionProblem } from "../api/shapes/statusz.ts";
 import { whyInactive } from "../endpoints/region.ts";
 import type { MonitorSource } from "../query/source.ts";
@@ -59,7 +59,8 @@ export function scrapeProblems(scrape: MetricsWriter, source: ProblemSource): vo
 export function scrapeLosses(scrape: MetricsWriter, { core, incidents }: MonitorSource): void {
   const byRegion = Map.groupBy(lossesOfRegions(core, incidents.recent), ({ region }) => region);
   for (const region of new Set([core.regions.own, ...byRegion.keys()])) {
-    const counts = lossCountsOf(byRegion.get(region) ?? []);
+    const all = byRegion.get(region) ?? [];
+    const counts = lossCountsOf(all.map((loss) => (isBrief(loss) ? { ...loss, uncounted: false } : loss)));
     for (const name of LOSS_COUNTS) scrape.add(`isthmus_${name}`, labelsOf({ region }), counts[name]);
   }
 }

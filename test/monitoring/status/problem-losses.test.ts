@@ -1,7 +1,7 @@
 // Problems under which messages stay in the cluster are remembered after their end.
 
 import { expect, test } from "bun:test";
-import { lossSummary } from "../../../src/monitoring/api/losses.ts";
+import { isBrief, lossSummary } from "../../../src/monitoring/api/losses.ts";
 import type { Problem } from "../../../src/monitoring/api/shapes/servers.ts";
 import { IncidentLog } from "../../../src/monitoring/status/incidents/incident-log.ts";
 import { ProblemLosses } from "../../../src/monitoring/status/incidents/problem-losses.ts";
@@ -12,7 +12,7 @@ import { TestServer } from "../../support/test-server.ts";
 function after(checks: readonly Partial<Problem>[][]) {
   const server = new TestServer();
   const log = new IncidentLog(server.core.environment.clock, "east/1");
-  const losses = new ProblemLosses(log);
+  const losses = new ProblemLosses(log, server.core.environment.clock);
   for (const problems of checks) {
     server.now += 5_000;
     losses.check(
@@ -40,6 +40,33 @@ test("a split cluster has its duration, which the summary puts beside the few co
     "3 messages lost in the last hour, and an unknown number possibly lost in 15 s without a link",
   );
 });
+
+test.each([
+  [{ kind: "server missing", hop: "routes" }, [{ about: "", causes: ["no_link"], gapMillis: 10_000 }]],
+  [{ kind: "edge missing" }, [{ about: "leaf nodes", causes: ["no_link"], gapMillis: 10_000 }]],
+  [{ kind: "server down", hop: "routes" }, []],
+  [{ kind: "edge unstable" }, []],
+] as const)("the problem %j leaves these unknown losses: %j", (problem, records) => {
+  expect(after([[problem], [problem], [problem], []]).log.all).toMatchObject(records);
+});
+
+test.each([
+  ["disconnect", 1_500, undefined, true],
+  ["disconnect", 4_000, undefined, false],
+  ["crash", 0, undefined, false],
+  ["closed", 0, 1, false],
+] as const)(
+  "three times %s for %d ms (%p messages) is a short interruption: %p",
+  (cause, millis, messages, is) => {
+    const { server, log } = after([]);
+    for (let i = 0; i < 3; i++) {
+      server.now += 10_000;
+      const at = server.now;
+      log.add({ about: "west", cause, at, gapSince: at - millis, ...(messages && { messages }) });
+    }
+    expect(lossesOfRegions(server.core, log.recent).map(isBrief)).toEqual([is]);
+  },
+);
 
 test("a problem that only one check finds is not recorded, and neither are other kinds of problem", () => {
   const other = { kind: "imports unknown" };

@@ -2,36 +2,46 @@
 // would leave no trace: those messages never reach a counter of this server, and the problem disappears from
 // the list when its cause ends.
 
-import type { Millis } from "../../../lib/clock.ts";
+import { type Clock, type Millis, timeOfDate } from "../../../lib/clock.ts";
 import { Lasting } from "../../../lib/lasting.ts";
 import type { IncidentCause } from "../../api/losses.ts";
 import type { Problem } from "../../api/shapes/servers.ts";
 import { About, type IncidentLog } from "./incident-log.ts";
 
 export class ProblemLosses {
-  /** The affected accounts, keyed by cause. */
-  readonly #causes = new Lasting<string[]>();
+  readonly #causes = new Lasting<Problem[]>();
 
-  constructor(private readonly log: IncidentLog) {}
+  constructor(
+    private readonly log: IncidentLog,
+    private readonly clock: Clock,
+  ) {}
 
   /** Call it at each check with this server's problems. Pass an empty list while this server does not
    *  forward. */
   check(problems: readonly Problem[], now: Millis): void {
     const byCause = Map.groupBy(problems, causeOf);
     byCause.delete("");
-    this.#causes.check(
-      [...byCause].map(([cause, all]) => [cause, all.flatMap(({ account }) => account ?? [])]),
-      now,
-    );
-    for (const { key, value: accounts, since } of this.#causes.all) {
-      const cause = key as IncidentCause;
-      const gapSince = cause === "cluster_split" ? since : now;
-      this.log.add({ about: About.Own, cause, at: now, gapSince, accounts });
+    this.#causes.check(byCause, now);
+    for (const { key, value: all, since } of this.#causes.all) {
+      const [about, cause] =
+        key === "edges" ? [About.Leafs, "no_link" as const] : [About.Own, key as IncidentCause];
+      const began = all[0]!.since === undefined ? since : timeOfDate(this.clock, Date.parse(all[0]!.since));
+      const gapSince = cause === "refused_interest" ? now : began;
+      this.log.add({
+        about,
+        cause,
+        at: now,
+        gapSince,
+        accounts: all.flatMap(({ account }) => account ?? []),
+      });
     }
   }
 }
 
-function causeOf({ kind, code }: Problem): IncidentCause | "" {
+/** Other problems of edge servers do not count, because a stranger or a few reconnects can cause them. */
+function causeOf({ kind, code, hop }: Problem): IncidentCause | "edges" | "" {
   if (kind === "subscription refused") return "refused_interest";
+  if (kind === "edge missing") return "edges";
+  if (hop === "routes" && kind !== "server down") return "no_link";
   return code === "Cluster Partitioned" ? "cluster_split" : "";
 }
