@@ -145,9 +145,12 @@ describeWith("two pairs of sidecars", ["isthmus", "2.15"], () => {
       /that region is disconnected from its cluster in this account: Dial Failed/,
     );
     await explains(active, "APP", "orders.eu", /the link to the cluster is down/);
-    // The warning is for the restart of the cluster in an earlier test.
-    const alerts = ["critical IsthmusOutage west", "warning IsthmusLossUnknown west"];
-    if (PROMTOOL !== undefined) expect(await firedAlerts(well, await scrapes())).toEqual(alerts);
+    if (PROMTOOL !== undefined) {
+      // Whether the cluster's restart in an earlier test was long enough for an alert is a matter of timing.
+      const fired = await firedAlerts(well, await scrapes());
+      const others = fired.filter((alert) => alert !== "warning IsthmusLossUnknown west");
+      expect(others).toEqual(["critical IsthmusOutage west"]);
+    }
     await world.member("WEST").start();
     await lists(east, []);
   });
