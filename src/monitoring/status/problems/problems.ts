@@ -60,7 +60,11 @@ const OF_ROUTER: readonly Check<Core>[] = [
 export function problemsOfServer(source: ProblemSource): Problem[] {
   const ofProcess = processProblems(source.running(), dateOf(source.core.environment.clock));
   const ofChecks = source.selfChecks === undefined ? [] : selfCheckProblems(source.selfChecks, source);
-  return [...problemsOf(source.core), ...[...ofProcess, ...ofChecks].map(withRemedy)];
+  const all = [...problemsOf(source.core), ...[...ofProcess, ...ofChecks].map(withRemedy)];
+  // An edge server does not say why it refuses our certificate, so a problem of the certificate comes first.
+  const rank = ({ kind, code }: Problem) =>
+    Number(kind === "edge refused" && code === "TLS Handshake Failure");
+  return all.sort((a, b) => rank(a) - rank(b));
 }
 
 export function problemsOf(core: AnyCore): Problem[] {
