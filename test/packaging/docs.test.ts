@@ -6,7 +6,7 @@ import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { encodeOperator } from "@nats-io/jwt";
-import { createAccount, createOperator } from "@nats-io/nkeys";
+import { createOperator } from "@nats-io/nkeys";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { usage } from "../../src/cli/usage.ts";
 import { readConfiguration } from "../../src/config/read/read.ts";
@@ -30,7 +30,7 @@ const SECRETS = {
 
 test("every configuration on a page is valid and has no warnings", async () => {
   const operator = await encodeOperator("o", createOperator(), {
-    system_account: createAccount().getPublicKey(),
+    system_account: /(A\w{55}).*# SYS$/m.exec(read("docs/how-to/boxes.md"))![1]!,
   });
   const readFile = (file: string) =>
     file === "operator.jwt" ? { text: operator } : { problem: "no such file" };

@@ -127,6 +127,29 @@ async function operateBoxes(stage: Stage, tutorial: string): Promise<void> {
   await stage.follow(block("sh run at=gw-1.east,gw-2.east", STATUS));
 }
 
+/** Follows the guide's section on operator mode, and checks at both boxes what crosses at each step. */
+async function followOperatorMode(stage: Stage): Promise<void> {
+  const withKeyOf = async (account: string, text: string): Promise<string> => {
+    const said = await stage.follow(block("sh run", `nsc describe account --name ${account} --field sub`));
+    return text.replace(new RegExp(`A\\w{55}(?=.*# ${account}$)`, "m"), /A\w{55}/.exec(said)![0]);
+  };
+  const nats = (host: string) => `nats -s ${host}.example.com:4222 --creds billing.creds`;
+  const requests = (subject: string) =>
+    ["gw-1.east", "gw-2.east"]
+      .map((box) => `${nats(box)} --tlsca certificates/ca.crt request ${subject} ''`)
+      .join("\n");
+  const section = sectionOf(readPage("docs/how-to/boxes.md"), "Operator mode");
+  const [setup, rule] = section.split(/^(?=```yaml part)/m);
+
+  await stage.follow(await withKeyOf("SYS", setup!));
+  await stage.follow(block("sh start", `${nats("nats-2.west")} reply '*.new' served`));
+  await stage.follow(block("sh run refused", requests("invoices.new")));
+  await stage.follow(await withKeyOf("BILLING", rule!));
+  await stage.follow(`${block("sh run", requests("invoices.new"))}\nIt prints \`served\`.\n`);
+  await stage.follow(block("sh run refused", requests("orders.new")));
+  await stage.follow(`${block("sh run at=gw-1.east,gw-2.east", STATUS)}\nIt prints \`gw-1\` and \`gw-2\`.\n`);
+}
+
 /** Follows the guide to load tests, with both boxes of the tutorial and their rules. */
 async function testLoad(stage: Stage): Promise<void> {
   const allow = `sed -i 's/^\\( *- \\)greet$/&\\n\\1"isthmus.bench.>"/' appliance.yaml`;
@@ -323,7 +346,7 @@ describeUnless(why, "every command does what the page says:", () => {
     await stage.follow(request);
   });
 
-  testUnless(whyNo("nsc", findTool("nsc")), "a gateway box in operator mode", async () => {
+  testUnless(whyNo("nsc", findTool("nsc")), "two gateway boxes in operator mode, with rules", async () => {
     await stage.close();
     stage = new Stage({});
     const tutorial = readPage("docs/tutorials/gateway-box.md");
@@ -332,14 +355,13 @@ describeUnless(why, "every command does what the page says:", () => {
       .replace(/^accounts .*\njetstream .*/m, "include nats-operator.conf")
       .replace(/^```conf file/m, `${block("sh run at=nats-1.west,nats-2.west", RESOLVER)}$&`);
     await stage.follow(block("sh run", "nsc add operator --name acme --sys"));
+    const certificates = sectionOf(tutorial, "Create certificates") + box.slice(0, box.indexOf("```yaml"));
+    const bothUrls = /^```conf part[^`]*```$/m.exec(sectionOf(tutorial, "A second box"))![0];
     await stage.follow(
-      sectionOf(tutorial, "Create certificates") + box.slice(0, box.indexOf("```yaml")) + west,
+      certificates + certificates.replaceAll("gw-1", "gw-2").replace(/^.* --region west .*\n/m, ""),
     );
-    await stage.follow(sectionOf(readPage("docs/how-to/boxes.md"), "Operator mode"));
-    const nats = (host: string) => `nats -s ${host}.example.com:4222 --creds billing.creds`;
-    await stage.follow(block("sh start", `${nats("nats-2.west")} reply greet 'hello from west'`));
-    const request = block("sh run", `${nats("gw-1.east")} --tlsca certificates/ca.crt request greet ''`);
-    await stage.follow(`${request}\nIt prints \`hello from west\`.\n${block("sh run at=gw-1.east", STATUS)}`);
+    await stage.follow(west.replace(/^```sh run.*\nsystemctl/m, `${bothUrls}\n$&`));
+    await followOperatorMode(stage);
   });
 
   testUnless(whyNo("nsc", findTool("nsc")), "regions with different operators", async () => {

@@ -163,7 +163,11 @@ describeUnless(whyNoPages() ?? whyNo("nsc", findTool("nsc")), "a storage server"
     await site.follow(sh("run", "nsc add operator --name acme --sys"));
     await site.follow(sectionOf(TUTORIAL, "Create certificates"));
     await site.follow(sectionOf(TUTORIAL, "1. Start the box").split("```yaml")[0]! + west);
-    await site.follow(sectionOf(BOXES, "Operator mode"));
+    // The guide to storage continues with one box, and without rules.
+    const [operatorMode] = sectionOf(BOXES, "Operator mode").split("```yaml part");
+    await site.follow(
+      operatorMode!.replaceAll(/^cluster:\n(?: .*\n)+|^ +accounts:\n(?: .*\n)+|,gw-2\.east$/gm, ""),
+    );
 
     const [user, box, remote] = sectionOf(GUIDE, "Operator mode").split(/^(?=Add this line|Follow step 2)/m);
     const key = /"(A[A-Z2-7]{55})"\s*$/.exec(await site.follow(user!))![1]!;
