@@ -43,8 +43,8 @@ To get the total bytes, costs or losses between two regions, sum the correspondi
 over all tunnels in both regions. The sum includes no byte twice, because traffic that passes through two
 tunnels is counted only by the sending tunnel.
 
-\`isthmus_problems\` counts the current problems. A tunnel exports only its own problems, while a sidecar also
-exports those of other Isthmus servers, including servers in remote regions.
+\`isthmus_problems\` counts the current problems. A tunnel exports only its own problems, while a sidecar
+or box also exports those of other Isthmus servers, including servers in remote regions.
 
 \`isthmus_region_standbys\` and \`isthmus_region_changes_total\` describe failover within a pair of sidecars.
 They are exported only if \`gateway.name\` has the form used in a pair, such as \`east/1\`.

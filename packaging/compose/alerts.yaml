@@ -14,12 +14,17 @@ groups:
       - record: instance:isthmus_tunnel_info:missing
         expr: last_over_time(isthmus_tunnel_info{host="shared"}[7d]) and on (instance) up{job="isthmus"} == 0
 
-      # The list of `isthmus status`. A tunnel has its own problems; a sidecar also those of other regions.
+      # The list of `isthmus status`. A tunnel has its own problems; a sidecar or box also those of other servers.
+      # The boxes are named in the text. As a label, they would multiply an alert and restart its timer.
       - alert: IsthmusOutage
         expr: group by (region, kind) (isthmus_problems{severity="critical"})
         for: 1m
         labels: { severity: critical }
-        annotations: { summary: "Region {{ $labels.region }}: {{ $labels.kind }}. Run isthmus status" }
+        annotations:
+          summary: >-
+            Region {{ $labels.region }}: {{ $labels.kind }}
+            {{- range $i, $each := printf "group by (box) (isthmus_problems{region=%q,kind=%q,severity='critical',box!=''})" $labels.region $labels.kind | query | sortByLabel "box" }}
+            {{- if $i }},{{ else }} at{{ end }} {{ $each.Labels.box }}{{ end }}. Run isthmus status
       - alert: IsthmusProblem
         expr: >-
           group by (region) (
@@ -31,7 +36,11 @@ groups:
           unless on (region) isthmus_problems{severity="critical"}
         for: 5m
         labels: { severity: warning }
-        annotations: { summary: "Region {{ $labels.region }} has a problem. Run isthmus status" }
+        annotations:
+          summary: >-
+            Region {{ $labels.region }} has a problem
+            {{- range $i, $each := printf "group by (box) (isthmus_problems{region=%q,box!=''})" $labels.region | query | sortByLabel "box" }}
+            {{- if $i }},{{ else }} at{{ end }} {{ $each.Labels.box }}{{ end }}. Run isthmus status
       - alert: IsthmusServerMissing    # the server that reports it has already waited for a restart
         expr: group by (region, server, host) (isthmus_server_missing_info)
         labels: { severity: warning }

@@ -117,7 +117,7 @@ function watchProblems(
   flush: () => void,
   record: (problems: readonly Problem[]) => void,
 ): Timer {
-  const log = new ProblemLog(source.core.environment.log);
+  const log = new ProblemLog(source.core.environment.log, source.core.pair !== null);
   const sender = new ReportSender(source.core, source.incidents);
   let ticks = 0;
   return setInterval(() => {

@@ -15,7 +15,7 @@ import {
 } from "../monitoring/api/format.ts";
 import { lossCountText, lossSummary, messagesText, unknownLossesText } from "../monitoring/api/losses.ts";
 import type { Delivery } from "../monitoring/api/shapes/delivery.ts";
-import type { RegionLoss, RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
+import type { BoxStatus, RegionLoss, RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
 import type {
   SuperClusterLink,
   SuperClusterRegion,
@@ -23,16 +23,13 @@ import type {
   SuperClusterTotals,
   Superclusterz,
 } from "../monitoring/api/shapes/superclusterz.ts";
-import { deliveryText, findingsText, unreportedRegions } from "../monitoring/api/status.ts";
+import { deliveryText, findingsText, isClusterKnown, unreportedRegions } from "../monitoring/api/status.ts";
 import { costText } from "../monitoring/api/traffic.ts";
 import { table } from "./output.ts";
 import { limitFor, narrowTable, wrapped } from "./screen.ts";
 
 /** With more links than this, the first screen has a row for each region instead. */
 const LINKS_MAX = 6;
-
-/** The number of our cluster's servers that the first screen names. */
-const SERVERS_MAX = 8;
 
 /** Shown for a figure that is not known. */
 const UNKNOWN = "?";
@@ -43,15 +40,51 @@ const DELIVERY_HEADS = ["DELIVERY", "DELAY"];
 const OPTIONAL_HEADS = ["SAVED", "COST", "SENT", "RATE", "RTT"];
 
 export function routerLines(status: Statusz, columns: number, isWhole: boolean): string[] {
-  const { server_name: name, version, regions, losses } = status;
+  const { server_name: name, version, regions, losses, boxes = [] } = status;
+  const summary = findingsText(status, isClusterKnown(status) ? "no problems" : "no known problems");
   const heads = ["REGION", "LINK", "RTT", "ACTIVE", "STANDBYS", "ACCOUNTS UP", "PROBLEMS"];
+  const hasSidecars = regions.some(
+    ({ report }) => report && (report.accounts > 0 || namesServer(report.active)),
+  );
+  const rows = [heads, ...regions.map((region) => regionCells(region, status))];
+  const boxRows = [
+    ["BOX", "STATE", "VERSION", "CLIENTS", "EDGES", "OUTBOUND", "INBOUND"],
+    ...boxes.map(boxCells),
+  ];
+  const unknownLines = (all: Parameters<typeof unreportedRegions>[0]): string[] =>
+    unreportedRegions(all).flatMap(({ names, why }) => wrapped(`? ${names}: ${why}`, columns, ""));
   return [
-    ...wrapped(`${findingsText(status)}, as seen by isthmus ${version} at ${name}`, columns, ""),
+    ...wrapped(`${summary}, as seen by isthmus ${version} at ${name}`, columns, ""),
     ...(losses === undefined ? [] : wrapped(lossHeadline(losses), columns, "")),
     "",
-    ...narrowTable([heads, ...regions.map((region) => regionCells(region, status))], columns),
-    ...unreportedRegions(regions).flatMap(({ names, why }) => wrapped(`? ${names}: ${why}`, columns, "")),
+    ...narrowTable(
+      hasSidecars ? rows : rows.map((row) => row.toSpliced(heads.indexOf("ACTIVE"), 3)),
+      columns,
+    ),
+    ...unknownLines(regions),
+    ...(boxes.length < 2 ? [] : ["", ...narrowTable(boxRows, columns), ...unknownLines(boxes)]),
     ...knownServerLines(status, columns, isWhole),
+  ];
+}
+
+function boxCells({
+  name,
+  state,
+  version,
+  clients,
+  edges,
+  outbound = [],
+  inbound = [],
+}: BoxStatus): string[] {
+  if (state !== "up") return [name, state, ...Array<string>(5).fill(UNKNOWN)];
+  return [
+    name,
+    state,
+    version!,
+    `${clients}`,
+    `${edges}`,
+    namesText(outbound) || "-",
+    namesText(inbound) || "-",
   ];
 }
 
@@ -61,17 +94,13 @@ function lossHeadline(losses: readonly RegionLoss[]): string {
   return isCounted ? lossSummary(losses) : `${many(losses.length, "interruption")} in the last hour`;
 }
 
-/** Lists the servers of our cluster and counts the edge servers. `isWhole` adds the servers of the other
- *  regions, and each absent edge server. */
+/** Counts the edge servers. `isWhole` adds the servers of each region, and each absent edge server. */
 function knownServerLines({ regions, edges }: Statusz, columns: number, isWhole: boolean): string[] {
-  const shownMax = isWhole ? Number.POSITIVE_INFINITY : limitFor(columns, SERVERS_MAX);
-  const texts = regions.flatMap(({ name, link, servers = [] }) => {
-    // The table already shows the roles of a pair of sidecars.
-    const isCluster = link === "own" && servers.length > 1 && !servers.some((each) => namesServer(each.name));
-    if (!isCluster && (!isWhole || servers.length === 0)) return [];
+  const texts = regions.flatMap(({ name, servers = [] }) => {
+    if (!isWhole || servers.length === 0) return [];
     const parts = (["up", "missing"] as const).flatMap((state) => {
       const names = servers.filter((server) => server.state === state).map((server) => server.name);
-      return names.length === 0 ? [] : `${state === "up" ? "" : "missing: "}${namesText(names, shownMax)}`;
+      return names.length === 0 ? [] : `${state === "up" ? "" : "missing: "}${names.join(", ")}`;
     });
     return `servers of ${name || "this cluster"}: ${parts.join("; ")}`;
   });

@@ -1,5 +1,6 @@
 // `isthmus status`: shows every region and problem on one screen, from /statusz or a tunnel's /superclusterz.
 
+import { namesServer } from "../lib/region-name.ts";
 import { many, namesText, timeOf } from "../monitoring/api/format.ts";
 import { lossLine } from "../monitoring/api/losses.ts";
 import type { RegionLoss, RegionProblem, RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
@@ -150,7 +151,7 @@ function titleOf(problem: RegionProblem, found: Findings): string {
     return `${kind}${age}: a server of ${about}${hop}`;
   if (whose === "") return `${kind}${age}${about === "" ? "" : `: ${about}`}${hop}`;
   const active = regions.find(({ name }) => name === region)?.report?.active ?? "";
-  const isAtStandby = active !== "" && !problem.servers.includes(active);
+  const isAtStandby = namesServer(active) && !problem.servers.includes(active);
   const where = region === "" ? "" : ` ${isAtStandby ? "at the standby of" : "in"} ${region}`;
   return `${kind}${where}${age}: ${whose}`;
 }

@@ -1,6 +1,6 @@
 // Writes and reads the report in which one Isthmus server tells another about its problems, and about which
-// server in its region is active. A report is the only field of its INFO line. Specification:
-// docs/develop/protocol/reports.md.
+// server in its region is active. It travels in an INFO line of a gateway connection or a route.
+// Specification: docs/develop/protocol/reports.md.
 
 import { jsonOf } from "../lib/json.ts";
 import { regionOf } from "../lib/region-name.ts";
@@ -16,6 +16,19 @@ export const REPORT_PROBLEMS_MAX = 16;
 export const REPORT_NAMES_MAX = 64;
 export const REPORT_INCIDENTS_MAX = 8;
 const REASON_LENGTH_MAX = 300;
+/** With this many regions of the longest names, a full report still fits into SERVER_LINE_BYTES. */
+const BOX_REGIONS_MAX = 32;
+
+/** The parts of the configuration that must be the same on all servers of a region. */
+export const SETTINGS_PARTS = [
+  "rules",
+  "accounts",
+  "users",
+  "leaf node users",
+  "imports and exports",
+  "mappings",
+] as const;
+export type SettingsDigests = { readonly [part in (typeof SETTINGS_PARTS)[number]]?: string };
 
 export interface Report {
   /** The gateway name of the server that forwards messages; "" if none does. */
@@ -36,13 +49,24 @@ export interface Report {
   /** The sender's allow and deny rules for messages from the reader. The field is null if there are too many
    *  to send, and absent if there are no rules or they have not changed since the last report. */
   readonly rules?: readonly ReportedRule[] | null;
-  /** Digest of the sender's rules for all regions. Sent only to other servers of the same region. */
-  readonly rulesDigest?: string;
+  /** Sent only within a region: all parts over a route, and the rules to the other sidecar of a pair. */
+  readonly settings?: SettingsDigests;
+  /** Sent only over a route. */
+  readonly box?: BoxFigures;
   /** Digest of the division of accounts among the pairs of the sender's region, if it has several. */
   readonly pairsDigest?: string;
   /** The incidents in the sender's region during the last hour, newest first. It is absent if there are
    *  none. */
   readonly incidents?: readonly Incident[];
+}
+
+export interface BoxFigures {
+  readonly version: string;
+  readonly clients: number;
+  readonly edges: number;
+  /** The regions to which the box has a working outbound connection, and those that have dialed it. */
+  readonly outbound: readonly string[];
+  readonly inbound: readonly string[];
 }
 
 /** One problem, or the same problem in many accounts. Texts that do not apply are "". */
@@ -64,16 +88,17 @@ export interface ProblemGroup {
 /** The rules of one account. The account "" stands for all accounts that no earlier entry names. */
 export type ReportedRule = readonly [account: string, allow: readonly string[], deny: readonly string[]];
 
-export function reportLine(report: Report): string {
-  return `INFO ${jsonOf({ [REPORT_FIELD]: report })}\r\n`;
+/** On a route, an INFO needs the `serverId` of its sender, or it would be read as gossip. */
+export function reportLine(report: Report, serverId?: string): string {
+  return `INFO ${jsonOf({ server_id: serverId, [REPORT_FIELD]: report })}\r\n`;
 }
 
 /** Parses a value of REPORT_FIELD, truncating and escaping its texts. A malformed report is no reason to
  *  close a connection, so this never fails, and a field of the wrong type counts as empty. `gateway` is the
  *  sender's name, and `before` is its previous report on this connection. */
 export function readReport(value: unknown, gateway: string, before: Report | null): Report {
-  const { active, standbys, accounts, accountsUp, removed, problems, rules, rulesDigest } = Object(value);
-  const { listsAccounts, incidents, certificateChanges, pairsDigest } = Object(value);
+  const { active, standbys, accounts, accountsUp, removed, problems, rules, settings } = Object(value);
+  const { listsAccounts, incidents, certificateChanges, pairsDigest, box } = Object(value);
   const activeName = textOf(active, NAME_LENGTH_MAX);
   const known = rules === undefined ? before?.rules : readRules(rules);
   return {
@@ -86,9 +111,27 @@ export function readReport(value: unknown, gateway: string, before: Report | nul
     ...(countOf(certificateChanges) > 0 ? { certificateChanges } : {}),
     problems: listOf(problems).slice(0, REPORT_PROBLEMS_MAX).map(readGroup).filter(hasKind),
     ...(known === undefined ? {} : { rules: known }),
-    ...(rulesDigest === undefined ? {} : { rulesDigest: textOf(rulesDigest, NAME_LENGTH_MAX) }),
+    ...(settings === undefined ? {} : { settings: readSettings(Object(settings)) }),
+    ...(box === undefined ? {} : { box: readBox(box) }),
     ...(pairsDigest === undefined ? {} : { pairsDigest: textOf(pairsDigest, NAME_LENGTH_MAX) }),
     ...(incidents === undefined ? {} : { incidents: readIncidents(incidents, REPORT_INCIDENTS_MAX) }),
+  };
+}
+
+function readSettings(digests: Record<string, unknown>): SettingsDigests {
+  const all = SETTINGS_PARTS.map((part) => [part, textOf(digests[part], NAME_LENGTH_MAX)]);
+  return Object.fromEntries(all.filter(([, digest]) => digest !== ""));
+}
+
+/** Also used for our own figures, because peers choose the names of their regions. */
+export function readBox(value: unknown): BoxFigures {
+  const { version, clients, edges, outbound, inbound } = Object(value);
+  return {
+    version: textOf(version, WORD_LENGTH_MAX),
+    clients: countOf(clients),
+    edges: countOf(edges),
+    outbound: namesOf(outbound).slice(0, BOX_REGIONS_MAX),
+    inbound: namesOf(inbound).slice(0, BOX_REGIONS_MAX),
   };
 }
 

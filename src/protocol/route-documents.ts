@@ -3,6 +3,7 @@
 
 import { type Fields, flag, membersOf, readObject, text } from "./documents.ts";
 import { entries, whole } from "./leaf-documents.ts";
+import { REPORT_FIELD, type Report, readReport } from "./report.ts";
 import { PEERS_FIELD, type PeerChanges, readPeerChanges } from "./route-peers.ts";
 
 /** A server's support for route lines that name an origin, which is the cluster of a leaf node. */
@@ -81,6 +82,7 @@ export interface RouteInfo {
   /** Changes of the servers that are connected to the sender, or null if the INFO is about something else.
    *  Only Isthmus sends this. */
   readonly peerChanges: PeerChanges | null;
+  readonly report: Report | null;
 }
 
 export function routeInfo(fields: Fields): RouteInfo {
@@ -115,6 +117,7 @@ export function routeInfo(fields: Fields): RouteInfo {
     regionServers: entries(fields, "isthmus_regions"),
     replyKey: text(fields, "isthmus_reply_key"),
     peerChanges: fields.has(PEERS_FIELD) ? readPeerChanges(fields.get(PEERS_FIELD)) : null,
+    report: fields.has(REPORT_FIELD) ? readReport(fields.get(REPORT_FIELD), "", null) : null,
   };
 }
 

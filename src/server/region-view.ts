@@ -22,7 +22,7 @@ export interface ServerReport {
   readonly report: Report;
   /** The sender's name in lists of problems and losses; see `RegionView.reporter`. */
   readonly server: string;
-  /** The connection on which the report arrived, or null for this server's own report. */
+  /** The gateway connection on which the report arrived; null for this server and the rest of its cluster. */
   readonly session: GatewayOutbound | null;
 }
 
@@ -30,8 +30,8 @@ export abstract class RegionView {
   protected abstract readonly core: { readonly past: PastTraffic };
   /** It is null if the server has no `gateway` block. */
   abstract readonly options: GatewayOptions | null;
-  /** This server's name in lists of problems and losses: its gateway name, or else its server name. A tunnel
-   *  always uses the server name, because the tunnels of a region share one gateway name. */
+  /** This server's name in lists of problems and losses: its gateway name, or else its server name. Tunnels
+   *  and the boxes of a cluster always use the server name, because they share one gateway name. */
   abstract readonly reporter: string;
   /** The account to which no rule applies; null if there is none. */
   abstract readonly exemptAccount: string | null;
@@ -57,6 +57,11 @@ export abstract class RegionView {
   abstract stillCounted(listed: readonly RegionConnection[]): RegionConnection[];
   /** Brings the counts of messages and the bytes on the wire up to date. */
   abstract updateCounts(): void;
+
+  /** Returns the recent reports of the other boxes of our cluster. */
+  boxReports(): ServerReport[] {
+    return [];
+  }
 
   /** The region of this server; "" if it has no `gateway` block. */
   get own(): string {

@@ -57,6 +57,7 @@ import type { CoreOptions, Environment } from "./options.ts";
 import type { RegionView } from "./region-view.ts";
 import { Readiness } from "./router-readiness.ts";
 import { RouterRegions } from "./router-regions.ts";
+import { Digests } from "./settings-digests.ts";
 
 /** The empty set, returned for a kind of connection that is not configured. */
 const NO_SESSIONS: ReadonlySet<never> = Object.freeze(new Set<never>());
@@ -112,6 +113,7 @@ export class Core extends BaseCore implements PeerCore, RoutingCore {
   readonly #closedReceivers = new ClosedReceivers(this);
   readonly knownServers: KnownServers = new KnownServers(this);
   readonly rulesDigest = new RulesDigest();
+  readonly digests = new Digests();
 
   constructor(options: CoreOptions, environment: Environment) {
     super(options, environment);

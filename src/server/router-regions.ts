@@ -2,6 +2,9 @@
 
 import type { Session } from "../connection/session/session.ts";
 import { NEVER } from "../lib/clock.ts";
+import { namesServer } from "../lib/region-name.ts";
+import { peerText } from "../protocol/route-peers.ts";
+import type { KnownServers } from "../router/known-servers/known-servers.ts";
 import type { Gateways } from "../router/peers/gateways.ts";
 import { regionStates } from "../router/peers/region-states.ts";
 import type { Routes } from "../router/peers/routes.ts";
@@ -15,6 +18,7 @@ interface Dependencies {
   readonly options: CoreOptions;
   readonly gateways: Gateways | null;
   readonly routes: Routes;
+  readonly knownServers: Pick<KnownServers, "links">;
   readonly forwarder: Pick<Forwarder, "flushCounters">;
   readonly sessions: ReadonlyMap<number, Session>;
   readonly past: PastTraffic;
@@ -33,7 +37,16 @@ export class RouterRegions extends RegionView {
   }
 
   get reporter(): string {
+    return this.#isClustered ? this.core.options.client.serverName : this.#gateway;
+  }
+
+  get #gateway(): string {
     return this.options?.identity.gateway ?? this.core.options.client.serverName;
+  }
+
+  /** A sidecar of a pair has a gateway name of its own. */
+  get #isClustered(): boolean {
+    return this.core.routes.options !== null && !namesServer(this.options?.identity.gateway ?? "");
   }
 
   get remotes(): ReadonlyMap<string, RegionRemote> {
@@ -62,6 +75,17 @@ export class RouterRegions extends RegionView {
       return report === null || disconnectedAt !== NEVER
         ? []
         : [{ gateway, server: gateway, report, session }];
+    });
+  }
+
+  override boxReports(): ServerReport[] {
+    const gateway = this.#gateway;
+    return this.core.routes.servers.flatMap((route) => {
+      const report = this.core.knownServers.links.statusOf(route);
+      if (report === undefined) return [];
+      // All boxes forward messages, so none can pose as a standby, or as the server that stands in for us.
+      const server = peerText(route.peer.serverName);
+      return { gateway, server, report: { ...report, active: gateway }, session: null };
     });
   }
 

@@ -5,7 +5,7 @@ import { expect, test } from "bun:test";
 import { regionOf } from "../../src/lib/region-name.ts";
 import { readPage, sectionOf } from "../lab/page.ts";
 import { describeUnless, whyNo } from "../lab/skip.ts";
-import { firedAlerts, PROMTOOL, type Scrapes } from "../lab/tools/promtool.ts";
+import { firedAlerts, PROMTOOL, type Scrapes, summariesOf } from "../lab/tools/promtool.ts";
 
 interface Situation {
   readonly servers?: readonly string[];
@@ -149,6 +149,22 @@ describeUnless(whyNo("promtool", PROMTOOL), "a tunnel that no longer answers", (
   ])("while another one exports %p raises %s", async (line, alert) => {
     const well = { east: info("east"), west: info("west") };
     expect(await firedAlerts(well, { east: `${info("east")}\n${line}`, west: "" }, well)).toEqual([alert]);
+  });
+});
+
+describeUnless(whyNo("promtool", PROMTOOL), "a problem that two boxes export", () => {
+  test.each([
+    ["IsthmusOutage", "critical", ["gw-1"], "Region east: loop at gw-1"],
+    ["IsthmusOutage", "critical", ["gw-2", "gw-1"], "Region east: loop at gw-1, gw-2"],
+    ["IsthmusOutage", "critical", [""], "Region east: loop"],
+    ["IsthmusProblem", "warning", ["gw-2", "gw-1"], "Region east has a problem at gw-1, gw-2"],
+  ])("raises %s once if it is %s at %j", async (alert, severity, boxes, summary) => {
+    const text = boxes
+      .map((box) => `isthmus_problems{region="east",box="${box}",kind="loop",severity="${severity}"} 1`)
+      .join("\n");
+    expect(await summariesOf(alert, { "gw-1": text, "gw-2": text })).toEqual([
+      `${summary}. Run isthmus status`,
+    ]);
   });
 });
 

@@ -17,6 +17,11 @@ export function findingsText({ problems, notices = [] }: Findings, none = "no pr
   return notices.length === 0 ? text : `${text}, ${many(notices.length, "notice")}`;
 }
 
+/** Whether the problems cover every server of our cluster. If not, "no problems" would claim too much. */
+export function isClusterKnown({ boxes = [] }: Statusz): boolean {
+  return boxes.every(({ state }) => state === "up");
+}
+
 /** Such as "late: WAN". */
 export function deliveryText({ state, hop }: Pick<SuperClusterLink, "state" | "hop">): string {
   return hop === undefined ? state : `${state}: ${hop}`;
@@ -35,10 +40,12 @@ export function ageText({ since }: RegionProblem, now: number): string {
 }
 
 /**
- * Groups the regions without a report by the reason. Regions that are down are left out, because they are
- * already listed as problems.
+ * Groups the regions or boxes without a report by the reason. Regions that are down are left out, because
+ * they are already listed as problems.
  */
-export function unreportedRegions(regions: readonly RegionStatus[]): { names: string; why: string }[] {
+export function unreportedRegions(
+  regions: readonly (Pick<RegionStatus, "name" | "unknown"> & { link?: string })[],
+): { names: string; why: string }[] {
   const silent = regions.filter(({ link, unknown }) => unknown !== undefined && link !== "down");
   return [...Map.groupBy(silent, ({ unknown }) => unknown!)].map(([why, all]) => {
     return { names: all.map(({ name }) => name).join(", "), why };

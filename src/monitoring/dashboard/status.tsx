@@ -5,7 +5,7 @@ import type { JSX } from "preact";
 import { isBrief } from "../api/losses.ts";
 import type { RegionProblem, Statusz } from "../api/shapes/statusz.ts";
 import type { Superclusterz } from "../api/shapes/superclusterz.ts";
-import { accountsText, ageText, findingsText, unreportedRegions } from "../api/status.ts";
+import { accountsText, ageText, findingsText, isClusterKnown, unreportedRegions } from "../api/status.ts";
 import { Figure } from "./figure.tsx";
 import { hrefOf, useLive } from "./hooks.ts";
 import type { Live } from "./live.ts";
@@ -32,7 +32,8 @@ function summaryOf({ findings, superCluster, isTunnel, error }: Live): [ShownSta
 }
 
 function isAllKnown(findings: Superclusterz | Statusz): boolean {
-  if (!("links" in findings)) return findings.regions.every(({ report }) => report !== undefined);
+  if (!("links" in findings))
+    return isClusterKnown(findings) && findings.regions.every(({ report }) => report !== undefined);
   return findings.regions.every(
     ({ servers }) => servers.length > 0 && servers.every(({ state }) => state === "tunnel"),
   );

@@ -17,6 +17,7 @@ import { omitEmpty } from "../query/response.ts";
 import type { MonitorSource } from "../query/source.ts";
 import { deliveriesOf } from "../status/delivery/delivery.ts";
 import { problemsOfRegions, reportsByRegion } from "../status/problems/all-regions.ts";
+import { boxesOf } from "../status/problems/boxes.ts";
 import { type ProblemSource, problemsOfServer } from "../status/problems/problems.ts";
 import { lossesOfRegions } from "../status/problems/region-losses.ts";
 import { deniedMessagesOf } from "../status/tunnel-status.ts";
@@ -41,6 +42,7 @@ export function statusz(source: ProblemSource & Pick<MonitorSource, "incidents">
       ...status,
       regions: status.regions.map((region) => ({ ...region, servers: serversOf(core, region) })),
       ...(pairs?.own === FIRST_PAIR ? { other_pairs: [...new Set(pairs.byAccount.values())] } : {}),
+      ...(core.routes.options === null ? {} : { boxes: boxesOf(core) }),
       ...(core.acceptsLeafs ? { edges: edgesOf(core) } : {}),
     };
   }

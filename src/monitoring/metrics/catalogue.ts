@@ -28,8 +28,8 @@ const PROCESS = {
   ),
   isthmus_ready: gauge("", "1 while the server is ready, else 0. /readyz gives the reason."),
   isthmus_problems: gauge(
-    "region kind severity",
-    "Problems that `isthmus status` reports. The severity is `critical` if messages do not cross.",
+    "region box kind severity",
+    "Problems that `isthmus status` reports, by `box` in a cluster of boxes. The severity is `critical` if messages do not cross.",
   ),
   isthmus_notices: gauge("region kind", "Notices in `isthmus status`. They put no message at risk."),
   isthmus_lost_messages: gauge(

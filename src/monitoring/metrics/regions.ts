@@ -38,17 +38,23 @@ function scrapeOwnRegion(scrape: MetricsWriter, status: PairStatus): void {
 }
 
 /**
- * Peers cannot create arbitrary labels here: a region's name comes from its connection, not from its report,
- * and all unknown kinds become "other".
+ * Peers cannot create arbitrary labels here: the name of a region or box comes from its connection, not from
+ * its report, and all unknown kinds become "other".
  */
 export function scrapeProblems(scrape: MetricsWriter, source: ProblemSource): void {
   const reports = reportsByRegion(source.core, problemsOfServer(source));
   const { problems, notices = [] } = problemsOfRegions(source.core, reports, source.lasting);
   const labels = ({ region, kind }: RegionProblem) => ({ region, kind: isKnownKind(kind) ? kind : "other" });
-  const bySeverity = Map.groupBy(problems, (each) =>
-    labelsOf({ ...labels(each), severity: each.critical ? "critical" : "warning" }),
-  );
-  for (const [series, { length }] of bySeverity) scrape.add("isthmus_problems", series, length);
+  const isClustered = source.core.routes?.options != null;
+  const all = problems.flatMap((each) => {
+    const { region, kind } = labels(each);
+    const boxes = isClustered && !each.reported ? each.servers : [""];
+    return boxes.map((box) =>
+      labelsOf({ region, box, kind, severity: each.critical ? "critical" : "warning" }),
+    );
+  });
+  for (const [series, { length }] of Map.groupBy(all, (each) => each))
+    scrape.add("isthmus_problems", series, length);
   for (const [series, { length }] of Map.groupBy(notices, (each) => labelsOf(labels(each))))
     scrape.add("isthmus_notices", series, length);
 }

@@ -1,8 +1,11 @@
-// Knows which regions and servers each other box of the cluster reaches. Readiness uses this to tell a fault
-// of this box from an outage that all boxes share, and a drain to find a box that could take over.
+// Knows which regions and servers each other box of the cluster reaches, and keeps its status report.
+// Readiness uses this to tell a fault of this box from an outage that all boxes share, and a drain to find a
+// box that could take over.
 
+import type { Millis } from "../../lib/clock.ts";
 import { hash6 } from "../../lib/digest.ts";
 import { regionOf } from "../../lib/region-name.ts";
+import type { Report } from "../../protocol/report.ts";
 import { type LinksReport, peersLines } from "../../protocol/route-peers.ts";
 import type { GatewayState } from "../peers/reached-regions.ts";
 import { dialedGateways } from "../peers/region-states.ts";
@@ -12,16 +15,23 @@ import type { RouteSession } from "../route/session.ts";
 /** Stands for this cluster where a region is expected. No region has this name. */
 export const OWN_CLUSTER = "";
 
+/** A box repeats its status report this often, so that a frozen box does not look healthy until its route
+ *  times out. A report is disregarded once several repetitions have failed to arrive. */
+export const REPEAT_REPORT_MILLIS: Millis = 4_000;
+const STALE_REPORT_MILLIS: Millis = 15_000;
+
 interface Cluster {
   readonly options: { readonly client: { readonly serverId: string } };
   readonly gateways: GatewayState | null;
   readonly routes: Pick<Routes, "servers">;
+  now(): Millis;
 }
 
 export class ClusterLinks {
   /** The latest report that each route has delivered, and the latest line that it has been sent. */
   readonly #received = new WeakMap<RouteSession, LinksReport>();
   readonly #sent = new WeakMap<RouteSession, string>();
+  readonly #statuses = new WeakMap<RouteSession, { readonly report: Report; readonly at: Millis }>();
   /** Counts the reasons why this box may stop soon: lame duck mode, and each drain that is being checked. */
   #leaving = 0;
 
@@ -34,6 +44,16 @@ export class ClusterLinks {
   /** Returns undefined for a nats-server, and for a box whose first report has not arrived yet. */
   reportOf(route: RouteSession): LinksReport | undefined {
     return this.#received.get(route);
+  }
+
+  statusReceived(route: RouteSession, report: Report): void {
+    if (route.peer.isIsthmus) this.#statuses.set(route, { report, at: this.core.now() });
+  }
+
+  /** Returns undefined for a nats-server, and for a box that has sent no recent status report. */
+  statusOf(route: RouteSession): Report | undefined {
+    const last = this.#statuses.get(route);
+    return last !== undefined && this.core.now() - last.at < STALE_REPORT_MILLIS ? last.report : undefined;
   }
 
   /** Sends our report to each box that does not have it yet. A nats-server would misread the line as a change

@@ -65,6 +65,11 @@ export class ConnectedPeers {
     );
   }
 
+  /** The number of edge servers that are connected to this server. */
+  get ownEdgeCount(): number {
+    return this.#own.values().reduce((count, { kind }) => count + Number(kind === "edge"), 0);
+  }
+
   has({ id }: Session): boolean {
     return this.#own.has(id);
   }

@@ -52,6 +52,13 @@ export function dialedGateways({ outbounds }: GatewayState): Set<string> {
   return liveNames(outbounds.filter(({ confirmed }) => confirmed));
 }
 
+/** Returns the regions with which this server itself has a working connection, sorted by name. */
+export function connectedRegions(gateways: GatewayState): Record<"outbound" | "inbound", string[]> {
+  const regions = (names: Set<string>): string[] => [...new Set(names.values().map(regionOf))].sort();
+  const accepted = liveNames([...gateways.inbounds].filter(({ ready }) => ready));
+  return { outbound: regions(dialedGateways(gateways)), inbound: regions(accepted) };
+}
+
 /** Returns these sessions' gateway names, leaving out disconnected resumable links and stalled links. */
 function liveNames(sessions: readonly (Session & { readonly gateway: string })[]): Set<string> {
   const live = sessions.filter(

@@ -225,6 +225,7 @@ export class Routes implements RouteHost, RouteTable {
     else if (info.serverId !== session.peer.serverId) this.#introduced(info, now);
     else if (info.regionServers !== null) session.identified({ regionServers: info.regionServers });
     else if (info.replyKey !== "") this.core.replyKeys.learn(info.replyKey);
+    else if (info.report !== null) this.core.knownServers.links.statusReceived(session, info.report);
     else if (info.peerChanges !== null)
       this.core.knownServers.changesReceived(session, info.peerChanges, now);
     else if (info.lameDuck) {

@@ -128,7 +128,7 @@ describeWith(
       for (const box of boxes)
         await eventually(async () => expect(await edgesAt(box)).toMatchObject({ absent: 1 }));
       await eventually(async () =>
-        expect((await commandAt(boxes[1]!, "status")).out).toContain("servers of east: gw-1, gw-2"),
+        expect((await commandAt(boxes[1]!, "status")).out).toMatch(/^gw-1 +up .*\ngw-2 +up /m),
       );
     });
   },

@@ -122,7 +122,7 @@ const FAULTS: readonly (readonly [title: string, named: RegExp, begin: () => Rep
   ],
   [
     "one of its sidecars has a rule that the other lacks",
-    /^notice: rules differ.*: west\n.*west\/1 and west\/2 have different rules/m,
+    /^notice: settings differ.*: rules\n.*the rules of west\/1 differ from those of\s+west\/2/m,
     async () => {
       const narrowed = withGateways((entries) =>
         entries.map((each) => (each["name"] === "east" ? { ...each, accounts: { APP: {} } } : each)),
@@ -132,7 +132,7 @@ const FAULTS: readonly (readonly [title: string, named: RegExp, begin: () => Rep
   ],
   [
     "its sidecars misspell an account",
-    /^account down in west.*: Billing$[\s\S]*login of its own account[\s\S]*^notice: account unmatched in west.*: Billing$/m,
+    /^account down in west.*: Billing$[\s\S]*login of its own account[\s\S]*^account name differs in west.*: Billing$/m,
     () => reloaded(WEST, (config) => JSON.parse(JSON.stringify(config).replaceAll('"BILLING"', '"Billing"'))),
   ],
   // Last, because it is listed for a minute after its end.

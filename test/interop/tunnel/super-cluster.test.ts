@@ -140,7 +140,7 @@ describeUnless(whyNoTunnels(), "the view of the super-cluster", () => {
     await commandAt(tunnel, "reload");
     await eventually(async () => {
       const { notices } = await superClusterAt(tunnel);
-      expect(notices?.find(({ kind }) => kind === "rules differ")).toMatchObject({ region: "east" });
+      expect(notices?.find(({ kind }) => kind === "settings differ")).toMatchObject({ region: "east" });
     }, 40_000);
     await tunnel.reload(() => config);
   });

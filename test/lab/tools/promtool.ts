@@ -25,6 +25,26 @@ export async function firedAlerts(...phases: readonly Scrapes[]): Promise<string
     .sort();
 }
 
+/** Returns the summaries with which an alert fires at the end of the last phase. */
+export async function summariesOf(alertname: string, ...phases: readonly Scrapes[]): Promise<string[]> {
+  const { output } = await testRules({ alert_rule_test: [{ alertname, eval_time: timeOf(phases) }] }, phases);
+  return Array.from(output.matchAll(/summary="(.*)"/g), ([, summary]) => summary!);
+}
+
+async function testRules(test: object, phases: readonly Scrapes[]) {
+  const tests = [{ interval: "1m", input_series: seriesOf(phases), ...test }];
+  const dir = mkdtempSync(join(tmpdir(), "isthmus-alerts-"));
+  const file = join(dir, "test.json");
+  await Bun.write(
+    file,
+    JSON.stringify({ rule_files: [join(REPO_ROOT, "packaging/compose/alerts.yaml")], tests }),
+  );
+  const { exitCode, stdout, stderr } = await Bun.$`${PROMTOOL} test rules ${file}`.nothrow().quiet();
+  rmSync(dir, { recursive: true });
+  // The tests expect nothing, so promtool prints all that they got.
+  return { exitCode, output: `${stdout}${stderr}` };
+}
+
 /** Whether one of `firedAlerts` is about lost, unconfirmed or uncounted messages. */
 export function isLossAlert(alert: string): boolean {
   return /Isthmus(MessagesLost|MessagesUnconfirmed|LossUnknown) /.test(alert);
@@ -44,17 +64,7 @@ export async function evaluate(
     expr: `label_replace(${query}, "query", "${i}", "", "")`,
     eval_time: timeOf(phases),
   }));
-  const tests = [{ interval: "1m", input_series: seriesOf(phases), promql_expr_test: numbered }];
-  const dir = mkdtempSync(join(tmpdir(), "isthmus-alerts-"));
-  const file = join(dir, "test.json");
-  await Bun.write(
-    file,
-    JSON.stringify({ rule_files: [join(REPO_ROOT, "packaging/compose/alerts.yaml")], tests }),
-  );
-  const { exitCode, stdout, stderr } = await Bun.$`${PROMTOOL} test rules ${file}`.nothrow().quiet();
-  rmSync(dir, { recursive: true });
-  // The queries expect nothing, so promtool prints all that they got.
-  const output = `${stdout}${stderr}`;
+  const { exitCode, output } = await testRules({ promql_expr_test: numbered }, phases);
   const got = output.match(/^ *got: ?.*$/gm) ?? [];
   if (exitCode !== 0 && (got.length === 0 || /, err: /.test(output))) throw new Error(`promtool: ${output}`);
   const results = queries.map((): Result[] => []);

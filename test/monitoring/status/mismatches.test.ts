@@ -46,7 +46,7 @@ test("another region does not get the digest", () => {
   new ReportSender(server.core, new Incidents(server.core).log).send(() => []);
   const sent = reader.received().join();
   expect(sent).toContain(`"${REPORT_FIELD}"`);
-  expect(sent).not.toContain("rulesDigest");
+  expect(sent).not.toContain("settings");
 });
 
 test("an account is unmatched only while the active servers of all other regions lack it", () => {
@@ -82,6 +82,26 @@ test("a region in optimistic mode, or a box with an operator, may yet have the a
   expect(unmatched()).toEqual([]);
   report();
   expect(unmatched()).toEqual([key]);
+});
+
+test("an account whose name differs only in case is a problem while each region lacks the other's", () => {
+  const differing = (theirs: string[], rules = {}, removed: string[] = []) => {
+    const { server, connect } = sidecar(rules);
+    const { peer, report } = connect("B", { gateway_iom: true });
+    peer.send(...theirs.map((name) => start("B", name)));
+    if (removed.length > 0) report({ removed });
+    return problemsOf(server.core).flatMap(({ kind, reason }) =>
+      kind === "account name differs" ? reason : [],
+    );
+  };
+  expect(differing(["Acc", "acc"])).toEqual([
+    'it is "ACC" here, but "Acc" in B, so its messages do not cross',
+  ]);
+  expect(differing(["Acc"], { B: sharing(["ACC"]) })).toHaveLength(1);
+  expect(differing(["Acc"], { B: sharing([]) })).toEqual([]);
+  expect(differing(["Acc", "ACC"])).toEqual([]);
+  expect(differing(["Acc"], {}, ["Acc"])).toEqual([]);
+  expect(differing(["UNRELATED"])).toEqual([]);
 });
 
 test("a region may keep an account at home, unless our rules name it for that region", () => {

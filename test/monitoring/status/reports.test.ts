@@ -157,7 +157,7 @@ describe("a region under rules", () => {
     "import bypasses rules",
     "imports not read",
     "imports unknown",
-    "rules differ",
+    "settings differ",
     "reload failed",
     "file unusable",
     "file not reloaded",

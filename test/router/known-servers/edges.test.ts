@@ -65,12 +65,13 @@ describe("an edge server", () => {
     const moved = other.edge("edge-1");
     box.pass(300);
     expect([box.status.edges!.connected, [...box.everReported, ...other.everReported]]).toEqual([1, []]);
-    expect(statusLines(box.status, { columns: 80, rows: 24 })).toContain("servers of A: gw-1, gw-2");
+    expect(statusLines(box.status, { columns: 80, rows: 24 })).toContain("edge servers: 1 connected");
     moved.disconnect();
     box.pass(50);
     expect([box.problems, other.problems]).toEqual([[MISSING], [MISSING]]);
     expect(box.core.knownServers.dismiss("edge-1")).toBe("");
-    box.pass(1);
+    // The dismissal takes a second to arrive, and the other box's next report another.
+    box.pass(2);
     expect([box.problems, other.problems]).toEqual([[], []]);
   });
 

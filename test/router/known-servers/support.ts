@@ -1,11 +1,14 @@
 // Boxes in virtual time, with a route between them and a region "B" of nats-servers.
 
+import type { Running } from "../../../src/config/running.ts";
 import { Lasting } from "../../../src/lib/lasting.ts";
 import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
 import { findingsOf } from "../../../src/monitoring/api/status.ts";
 import { statusz } from "../../../src/monitoring/endpoints/statusz.ts";
 import { Incidents } from "../../../src/monitoring/status/incidents/incidents.ts";
 import { keyOfEntry } from "../../../src/monitoring/status/problems/all-regions.ts";
+import { problemsOfServer } from "../../../src/monitoring/status/problems/problems.ts";
+import { ReportSender } from "../../../src/monitoring/status/problems/report-sender.ts";
 import type { GatewayOutbound } from "../../../src/router/gateway/outbound.ts";
 import type { RouteSession } from "../../../src/router/route/session.ts";
 import { RUNNING } from "../../monitoring/support.ts";
@@ -16,6 +19,9 @@ import { infoOf, TestServer, type TestServerOptions, url } from "../../support/t
 export class Box extends TestServer {
   readonly #lasting = new Lasting();
   readonly #incidents = new Incidents(this.core).log;
+  readonly #sender = new ReportSender(this.core, this.#incidents);
+  running: Running = RUNNING;
+  sendsReports = true;
   /** The kinds of all problems that any second has shown. */
   readonly everReported = new Set<string>();
   #routes: { other: Box; here: Peer<RouteSession>; there: Peer<RouteSession> }[] = [];
@@ -32,7 +38,12 @@ export class Box extends TestServer {
 
   get status(): Statusz {
     const { core } = this;
-    return statusz({ core, lasting: this.#lasting, incidents: this.#incidents, running: () => RUNNING });
+    return statusz({ core, lasting: this.#lasting, incidents: this.#incidents, running: () => this.running });
+  }
+
+  /** The problems and notices that this box has found itself. */
+  get ownProblems() {
+    return problemsOfServer({ core: this.core, running: () => this.running });
   }
 
   /** Each problem as `kind: reason`. */
@@ -46,7 +57,7 @@ export class Box extends TestServer {
     return servers.map(({ name, state }) => `${name} ${state}`);
   }
 
-  /** Opens a route to another box, which carries only their lists of peers. Returns this end of it. */
+  /** Opens a route to another box, which carries only their lists and reports. Returns this end of it. */
   join(other: Box): Peer<RouteSession> {
     const infoOf = ({ name }: Box) => ({
       isthmus: true,
@@ -67,6 +78,7 @@ export class Box extends TestServer {
     const boxes = [this, ...this.#routes.map(({ other }) => other)];
     for (let i = 0; i < seconds; i++) {
       for (const box of boxes) box.wait(1_000);
+      for (const box of boxes) if (box.sendsReports) box.#sender.send(() => box.ownProblems);
       for (const box of boxes) box.#relay();
       for (const box of boxes) box.#check();
     }
@@ -74,7 +86,7 @@ export class Box extends TestServer {
 
   #relay(): void {
     for (const { here, there } of this.#routes) {
-      const lines = here.received().filter((line) => /"isthmus_(peers|regions)"/.test(line));
+      const lines = here.received().filter((line) => /"isthmus_(peers|regions|report)"/.test(line));
       if (lines.length > 0 && there.ended === null) there.send(...lines);
     }
   }

@@ -24,6 +24,23 @@ export interface Statusz {
   readonly other_pairs?: readonly string[];
   /** Only for a server that accepts leaf nodes: the edge servers that it knows. */
   readonly edges?: Edges;
+  /** Only for a server with a `cluster` block: this server and the others of its cluster, by name. */
+  readonly boxes?: readonly BoxStatus[];
+}
+
+/** A server of our cluster. It has the figures only if it is up, and `problems` covers it only then. */
+export interface BoxStatus {
+  readonly name: string;
+  /** "unknown" means that it has a route to this server, but no report; `unknown` then says why. */
+  readonly state: "up" | "unknown" | "missing";
+  readonly unknown?: string;
+  readonly version?: string;
+  /** The numbers of clients and edge servers that are connected to it. */
+  readonly clients?: number;
+  readonly edges?: number;
+  /** The regions that it has dialed, and those that have dialed it; up to 32 of each. */
+  readonly outbound?: readonly string[];
+  readonly inbound?: readonly string[];
 }
 
 /** A server of a region, or an edge server. */
@@ -134,7 +151,8 @@ export interface RegionProblem extends Omit<Problem, "account" | "notice"> {
   readonly region: string;
   /** True if the problem stops messages from crossing. A standby's problems are never critical. */
   readonly critical?: boolean;
-  /** The servers that found the problem. Tunnels are listed by server name, and routers by gateway name. */
+  /** The servers that found the problem. Tunnels and the boxes of our cluster are listed by server name, and
+   *  other routers by gateway name. */
   readonly servers: readonly string[];
   /**
    * True if the reason text comes from another region's report. The remedy is always this server's own text.

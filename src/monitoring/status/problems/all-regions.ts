@@ -1,5 +1,5 @@
-// Builds one list of the problems of all regions, from our own report and the reports of the servers that we
-// have dialed. Reports are used only for monitoring, and never affect what the server does.
+// Builds one list of the problems of all regions, from our own report, those of the other boxes of our
+// cluster, and those of the servers that we have dialed. Reports never affect what the server forwards.
 
 import type { Millis } from "../../../lib/clock.ts";
 import type { Lasting } from "../../../lib/lasting.ts";
@@ -26,7 +26,8 @@ const GENERAL_REMEDY = "this version does not know that problem: run isthmus sta
 export function reportsByRegion(core: AnyCore, problems: readonly Problem[]): Map<string, ServerReport[]> {
   const server = core.regions.reporter;
   const own = { gateway: ownName(core), server, report: ownReport(core, problems), session: null };
-  const regions = Map.groupBy([own, ...receivedReports(core)], ({ gateway }) => regionOf(gateway));
+  const all = [own, ...core.regions.boxReports(), ...receivedReports(core)];
+  const regions = Map.groupBy(all, ({ gateway }) => regionOf(gateway));
   for (const reports of regions.values()) reports.sort(activeFirst);
   return regions;
 }
@@ -156,6 +157,7 @@ function merged(
     const severity = severityOf(kind, {
       isAtStandby: all.every(({ author }) => isCovered(author, reports, code)),
       isAboutActive: about !== "" && active.has(about),
+      isOfPair: namesServer(all[0]!.author.gateway),
       isFirstAttempt: code === NEVER_TRIED,
       lastedMillis: lasted(keyOfEntry(entry)),
     });
@@ -195,8 +197,8 @@ export function entryOfGroups(
  *  region's other reports decide for it. */
 function isCovered(author: ServerReport, reports: readonly ServerReport[], code: string): boolean {
   const isStarting = author.report.active === "" || code === NEVER_TRIED;
-  const isOtherActive = ({ server, gateway, report }: ServerReport): boolean =>
-    server !== author.server && report.active === gateway;
+  const isOtherActive = ({ gateway, report }: ServerReport): boolean =>
+    gateway !== author.gateway && report.active === gateway;
   return isStandby(author) || (isStarting && reports.some(isOtherActive));
 }
 

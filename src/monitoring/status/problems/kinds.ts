@@ -84,8 +84,10 @@ export const REMEDIES = {
   "account differs":
     "replace the wrong login (nsc list accounts shows the keys); only if the region has another operator, " +
     "set other_operator: true in its entry",
-  "rules differ":
-    "give the region's servers the same rules in gateway.gateways, and reload; this entry clears when all have reloaded",
+  "account name differs":
+    "spell it alike in both regions; if they are different accounts, leave it out of accounts in gateway.gateways",
+  "settings differ":
+    "make that part of the file the same on these servers, and reload; this entry clears when all have reloaded",
   "credentials unusable":
     "replace the file with readable, valid credentials of this account alone, or remove it",
   "credentials expire": "replace the file with new credentials of this account; no reload is needed",

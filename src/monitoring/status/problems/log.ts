@@ -19,7 +19,10 @@ export class ProblemLog {
   /** The title under which each problem was last logged. A notice that becomes a problem is logged again. */
   readonly #titles = new Map<string, Title>();
 
-  constructor(private readonly log: Log) {}
+  constructor(
+    private readonly log: Log,
+    private readonly isOfPair = false,
+  ) {}
 
   /** Call it every PROBLEM_CHECK_MILLIS. `isAtStandby` is true if another server of this region is active. */
   check(problems: readonly Problem[], isAtStandby: boolean, now: Millis): void {
@@ -31,6 +34,7 @@ export class ProblemLog {
     for (const { key, value, since } of this.#lasting.all) {
       const severity = severityOf(value.kind, {
         isAtStandby,
+        isOfPair: this.isOfPair,
         isAboutActive: false,
         isFirstAttempt: false,
         lastedMillis: now - since,

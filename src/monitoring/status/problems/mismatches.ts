@@ -5,13 +5,16 @@
 import { configuredRules } from "../../../access/border/rules.ts";
 import { arePeers, regionOf } from "../../../lib/region-name.ts";
 import { isAccountKey } from "../../../protocol/account-identity.ts";
+import { SETTINGS_PARTS } from "../../../protocol/report.ts";
 import { regionStates } from "../../../router/peers/region-states.ts";
 import type { ServerReport } from "../../../server/region-view.ts";
 import type { Core } from "../../../server/router-core.ts";
+import { namesText } from "../../api/format.ts";
 import { isStandby, lacksAccount, receivedReports } from "./all-regions.ts";
 import type { Found } from "./kinds.ts";
+import { ownName } from "./own-report.ts";
 
-export const MISMATCH_CHECKS = [accountsDiffer, rulesDiffer, accountsUnmatched];
+export const MISMATCH_CHECKS = [accountsDiffer, accountNamesDiffer, settingsDiffer, accountsUnmatched];
 
 /**
  * Finds accounts whose identity differs between regions. If the mismatch makes a login fail, it is listed as
@@ -29,16 +32,44 @@ function* accountsDiffer({ gateways, leafs, inspector }: Core): Iterable<Found> 
   }
 }
 
-function* rulesDiffer(core: Core): Iterable<Found> {
-  const options = core.options.gateway;
-  if (options === null) return;
-  const own = options.identity.gateway;
-  for (const { gateway, report } of receivedReports(core)) {
-    const { rulesDigest } = report;
-    if (!arePeers(own, gateway) || !rulesDigest || rulesDigest === core.rulesDigest.of(options)) continue;
-    const both = [own, gateway].sort().join(" and ");
-    const reason = `${both} have different rules for regions, so a failover changes what crosses`;
-    return yield { kind: "rules differ", about: regionOf(own), reason };
+/** Yields one entry for each part in which the boxes of our cluster, or a pair of sidecars, disagree. All of
+ *  them word it alike, and name the smallest group first. */
+function* settingsDiffer(core: Core): Iterable<Found> {
+  const peers = receivedReports(core).filter(({ gateway }) => arePeers(ownName(core), gateway));
+  const others = [...core.regions.boxReports(), ...peers];
+  if (others.length === 0) return;
+  const own = { server: core.regions.reporter, report: { settings: core.digests.of(core.options) } };
+  for (const about of SETTINGS_PARTS) {
+    const all = [own, ...others].filter(({ report }) => report.settings?.[about] !== undefined);
+    const groups = [...Map.groupBy(all, ({ report }) => report.settings![about]).values()]
+      .map((same) => same.map(({ server }) => server).sort())
+      .sort((one, other) => one.length - other.length || (one[0]! < other[0]! ? -1 : 1));
+    const [first, ...rest] = groups.map((names) => namesText(names));
+    const reason = `the ${about} of ${first} differ from those of ${rest.join(", and of ")}`;
+    if (rest.length > 0) yield { kind: "settings differ", about, reason };
+  }
+}
+
+/** Finds accounts that a region lacks, while it has one that we lack and whose name differs only in case. A
+ *  gateway in interest-only mode names each of its accounts, even if it is a nats-server. */
+function* accountNamesDiffer(core: Core): Iterable<Found> {
+  if (core.operator !== null) return;
+  for (const { accounts, gateway, peer, rules, report, isRegionPeer } of core.outbounds) {
+    if (!peer.interestOnly || isRegionPeer) continue;
+    const isNamed = (id: number): boolean => accounts.has(id) && accounts.kept.get(id)?.mode !== "Unknown";
+    const lacked = [...core.ownAccounts].filter(
+      (id) => !isNamed(id) && !core.isSystem(id) && !rules.out(id).isClosed,
+    );
+    const names = new Map(lacked.map((id) => [core.accounts.text(id).toLowerCase(), core.accounts.text(id)]));
+    for (const id of names.size === 0 ? [] : accounts.keys()) {
+      const [theirs, about] = [core.accounts.text(id), regionOf(gateway)];
+      const account = names.get(theirs.toLowerCase());
+      if (account === undefined || core.hasAccount(id) || !isNamed(id)) continue;
+      if (report?.removed.includes(theirs)) continue;
+      names.delete(theirs.toLowerCase());
+      const reason = `it is "${account}" here, but "${theirs}" in ${about}, so its messages do not cross`;
+      yield { kind: "account name differs", account, about, reason };
+    }
   }
 }
 

@@ -1,6 +1,6 @@
-// Builds this server's status report. The full report goes to this server's monitoring, to its peer, and to
-// regions for which we have no rules. A region for which we have rules gets only what those rules allow it to
-// know. Decision 42 has the reasons.
+// Builds this server's status report. The full report goes to this server's monitoring, to its own region,
+// and to regions for which we have no rules. A region for which we have rules gets only what those rules
+// allow it to know. Decision 42 has the reasons.
 
 import { configuredRules, type RemoteRuleOptions } from "../../../access/border/rules.ts";
 import type { GatewayOptions } from "../../../connection/gateway/options.ts";
@@ -27,7 +27,7 @@ const PROTECTION_GAPS: ReadonlySet<string> = new Set<Found["kind"]>([
   "imports not read",
   "imports unknown",
   // Some server may still apply older, wider rules.
-  "rules differ",
+  "settings differ",
   "reload failed",
   "file unusable",
   "file not reloaded",

@@ -23,6 +23,9 @@ export interface SelfCheckResults {
   readonly certificateChanges: number;
 }
 
+/** The code of a certificate that has already expired. */
+export const EXPIRED = "Expired";
+
 /** Finds a failed reload and expiring certificates. `date` is the current time in milliseconds since 1970. */
 export function* processProblems({ reloadFailed, notAfter }: Running, date: Millis): Iterable<Found> {
   if (reloadFailed)
@@ -30,7 +33,7 @@ export function* processProblems({ reloadFailed, notAfter }: Running, date: Mill
   for (const [about, at] of Object.entries(notAfter)) {
     if (at == null || at - date >= EXPIRY_WARNING_MILLIS) continue;
     const reason = `the ${about} certificate ${at <= date ? "has expired" : "expires"} on ${dayText(at)}`;
-    yield { kind: "certificate expires", about, reason };
+    yield { kind: "certificate expires", about, reason, ...(at <= date ? { code: EXPIRED } : {}) };
   }
 }
 

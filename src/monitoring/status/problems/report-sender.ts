@@ -1,5 +1,5 @@
-// Sends our status report to each Isthmus server that has connected to this one, and again whenever it
-// changes.
+// Sends our status report to each Isthmus server that has dialed our gateway or has a route to us, and again
+// whenever it changes.
 
 import type { RemoteRuleOptions } from "../../../access/border/rules.ts";
 import type { Session } from "../../../connection/session/session.ts";
@@ -13,10 +13,13 @@ import {
   reportLine,
 } from "../../../protocol/report.ts";
 import { GatewayInbound } from "../../../router/gateway/inbound.ts";
+import { REPEAT_REPORT_MILLIS } from "../../../router/known-servers/cluster-links.ts";
 import type { AnyCore } from "../../../server/any-core.ts";
+import type { Core } from "../../../server/router-core.ts";
 import type { RegionConnection } from "../../../server/statistics/region-connection.ts";
 import type { Problem } from "../../api/shapes/servers.ts";
 import type { IncidentLog } from "../incidents/incident-log.ts";
+import { figuresOfBox } from "./boxes.ts";
 import { ownReport, rulesOfReader } from "./own-report.ts";
 import { incidentsFor } from "./region-losses.ts";
 import { reportedRules } from "./reported-rules.ts";
@@ -70,10 +73,12 @@ export class ReportSender {
     const readers = core.regions.connections.filter(
       (each) => readsReports(each) && this.#canTake(each.session),
     );
-    if (readers.length === 0) return;
+    const routes = core.routes?.servers.filter((route) => route.peer.isIsthmus && this.#canTake(route)) ?? [];
+    if (readers.length + routes.length === 0) return;
     // A tunnel reports only its rules and certificate changes. Other tunnels query it for the rest; see
     // src/monitoring/super-cluster.
     const found = core.isTunnel ? [] : problems();
+    if (!core.isTunnel && routes.length > 0) this.#sendToBoxes(core, routes, found);
     const options = core.regions.options!;
     const audienceOf = ({ gateway }: RegionConnection) => rulesOfReader(options, gateway) && gateway;
     for (const audience of Map.groupBy(readers, audienceOf).values()) {
@@ -81,12 +86,23 @@ export class ReportSender {
       const report = certificateChanges === 0 ? own : { ...own, certificateChanges };
       for (const { session, gateway } of audience) {
         const isPeer = !core.isTunnel && arePeers(options.identity.gateway, gateway);
-        const forPeer = isPeer ? { rulesDigest: core.rulesDigest.of(options) } : {};
+        const forPeer = isPeer ? { settings: { rules: core.rulesDigest.of(options) } } : {};
         const removed = session instanceof GatewayInbound ? this.#removed(session) : [];
         const losses = core.isTunnel ? {} : lossFields(core, this.incidents, gateway);
         const whole = { ...report, ...forPeer, removed, ...losses, ...pairsField(core, gateway) };
         this.#sendTo(session, rulesOfReader(options, gateway), whole);
       }
+    }
+  }
+
+  #sendToBoxes(core: Core, routes: readonly Session[], problems: readonly Problem[]): void {
+    const report = shortened({ ...ownReport(core, problems), settings: core.digests.of(core.options) });
+    const line = reportLine({ ...report, box: figuresOfBox(core) }, core.options.client.serverId);
+    for (const route of routes) {
+      const last = this.#sent.get(route);
+      if (last?.line === line && core.now() - last.at < REPEAT_REPORT_MILLIS) continue;
+      route.egress.text(line);
+      this.#sent.set(route, { line, facts: "", at: core.now(), end: route.egress.position, rules: null });
     }
   }
 

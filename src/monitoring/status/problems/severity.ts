@@ -21,6 +21,7 @@ const STOPPING_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "local server down",
   "account down",
   "account differs",
+  "account name differs",
   "hubs not joined",
   "no progress",
   "server not responding",
@@ -49,7 +50,7 @@ const NOTICE_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
 const ROLLOUT_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
   "no standby",
   "server down",
-  "rules differ",
+  "settings differ",
 ]);
 
 /** Kinds that every server has between its start and its first connections. */
@@ -65,11 +66,17 @@ const STARTUP_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
  *  restart a server with 1,000 accounts. */
 export const ROLLOUT_MILLIS: Millis = 120_000;
 
+/** Different settings lose messages unless one of the servers is a standby, so they must be named within a
+ *  minute. The time is enough to reload each server. */
+const RELOADS_MILLIS: Millis = 40_000;
+
 export interface Circumstances {
   /** The server that found the problem does not forward; another server of its region does. */
   readonly isAtStandby: boolean;
   /** The problem is about the server that another region reports as its active one. */
   readonly isAboutActive: boolean;
+  /** The server that found the problem is one of a pair of sidecars. */
+  readonly isOfPair?: boolean;
   /** The problem is about a connection whose first attempt has neither succeeded nor failed yet. */
   readonly isFirstAttempt: boolean;
   /** For how long the problem has existed; null until two checks have found it. */
@@ -87,8 +94,15 @@ export function severityOf(kind: string, circumstances: Circumstances): ProblemS
   // During a failover, a region may briefly advertise our own interest back to us. That looks like equal
   // domains, so this problem is only a notice until a second check has found it.
   if (kind === "equal JetStream domains" && lastedMillis === null) return "notice";
+  if (kind === "settings differ" && !circumstances.isOfPair && (lastedMillis ?? 0) >= RELOADS_MILLIS)
+    return "warning";
   const isOfRollout = ROLLOUT_KINDS.has(kind) || (isAtStandby && STARTUP_KINDS.has(kind));
   return isOfRollout && (lastedMillis ?? 0) < ROLLOUT_MILLIS ? "notice" : "warning";
+}
+
+/** Whether a problem of this kind is critical at a server that forwards messages. */
+export function isStoppingKind(kind: string): boolean {
+  return STOPPING_KINDS.has(kind);
 }
 
 /** Whether a problem of this kind is a notice in all circumstances. */

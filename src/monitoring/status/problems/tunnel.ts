@@ -95,7 +95,7 @@ function* unlisted({ tunnel, environment }: TunnelCore): Iterable<Found> {
 function* otherRules({ tunnel: { localRegion } }: TunnelCore): Iterable<Found> {
   if (localRegion.withOtherRules.length === 0) return;
   const reason = `the rules of this tunnel are not enforced at ${namesText(localRegion.withOtherRules)}`;
-  yield { kind: "rules differ", about: localRegion.name, reason };
+  yield { kind: "settings differ", about: "rules", reason };
 }
 
 /** Finds servers of the cluster with different accounts. A gateway connection ends at one server, which drops
