@@ -20,6 +20,7 @@ import { runAtOnce } from "../monitoring/query/slices.ts";
 import { isOfRouter, type MonitorSource } from "../monitoring/query/source.ts";
 import { MonitorServer } from "../monitoring/server.ts";
 import { Incidents } from "../monitoring/status/incidents/incidents.ts";
+import { problemsOfServer } from "../monitoring/status/problems/problems.ts";
 import type { SystemService } from "../monitoring/system-account/service.ts";
 import { digestOfRules } from "../router/peers/rules-digest.ts";
 import type { PlannedCause } from "../router/sidecar/failover/status.ts";
@@ -57,6 +58,7 @@ type RouterCode = typeof import("./router.ts");
 /** The parts created from a configuration. */
 interface StartedParts {
   readonly core: AnyCore;
+  readonly source: MonitorSource;
   /** The monitor exists even without a monitoring port, because it also serves the admin socket. */
   readonly monitor: MonitorServer;
   /** `router` and `system` are null in a tunnel. */
@@ -168,7 +170,7 @@ export class IsthmusServer {
     const system = isOfRouter(source)
       ? router!.startSystemAccount(source, () => monitor.listener, planTurn)
       : null;
-    this.#started = { core, monitor, system, losses, router };
+    this.#started = { core, source, monitor, system, losses, router };
     if (configuration.admin !== null) {
       this.#adminSocket = new AdminSocket(configuration.admin, adminServer(this, monitor));
       this.#adminSocket.start(log);
@@ -254,8 +256,10 @@ export class IsthmusServer {
   async drain(isForced: boolean): Promise<string | null> {
     const { core } = this;
     const [planTurn, lameDuck] = [() => this.#driver.planTurn(), () => this.lameDuck()];
-    if (!isForced && !this.#isLame && core?.isTunnel === false)
-      return drain({ core, clock: this.#clock, planTurn, lameDuck });
+    if (!isForced && !this.#isLame && core?.isTunnel === false) {
+      const problems = problemsOfServer(this.#started!.source);
+      return drain({ core, clock: this.#clock, problems, planTurn, lameDuck });
+    }
     lameDuck();
     return null;
   }

@@ -2,6 +2,11 @@
 // refused, because its sender would not learn of that. See docs/develop/decisions/0044-readiness.md.
 
 import type { Clock, Millis } from "../lib/clock.ts";
+import type { Problem } from "../monitoring/api/shapes/servers.ts";
+import { EXPIRED } from "../monitoring/status/problems/process.ts";
+import { isNoticeKind, isStoppingKind } from "../monitoring/status/problems/severity.ts";
+import { type ProblemGroup, REPORT_PROBLEMS_MAX, readGroup } from "../protocol/report.ts";
+import { peerText } from "../protocol/route-peers.ts";
 import type { RouteSession } from "../router/route/session.ts";
 import type { Core } from "../server/router-core.ts";
 
@@ -12,6 +17,8 @@ const POLL_MILLIS: Millis = 20;
 export interface DrainingServer {
   readonly core: Pick<Core, "pair" | "routes" | "knownServers">;
   readonly clock: Clock;
+  /** The problems of this server when the drain begins. */
+  readonly problems: readonly Problem[];
   /** Schedules a flush of the connections' output. */
   planTurn(): void;
   lameDuck(): void;
@@ -29,7 +36,7 @@ export async function drain(server: DrainingServer): Promise<string | null> {
   server.planTurn();
   const whyNot = (): string | null => {
     if (core.pair !== null) return core.pair.isForwarding ? core.pair.whyNoYield(clock.now()) : null;
-    const reasons = routes.map((route) => whyNoTakeover(core, route));
+    const reasons = routes.map((route) => whyNoTakeover(server, route));
     return reasons.includes(null) ? null : reasons.join("; ") || "this server has no route to another one";
   };
   const until = clock.now() + (routes.length === 0 ? 0 : ANSWER_MILLIS);
@@ -44,12 +51,31 @@ export async function drain(server: DrainingServer): Promise<string | null> {
   return refusal;
 }
 
-function whyNoTakeover({ knownServers: { links } }: DrainingServer["core"], route: RouteSession) {
+function whyNoTakeover({ core, problems }: DrainingServer, route: RouteSession): string | null {
+  const { links } = core.knownServers;
   const name = `"${route.peer.serverName}"`;
   const report = links.reportOf(route);
   if (route.closing !== null || !route.isSynced) return `${name} does not answer`;
   if (report === undefined) return `it is unknown what ${name} reaches, because only a box reports that`;
   if (report.leaving) return `${name} is being drained too`;
   const lacked = links.lackedBy(report);
-  return lacked === undefined ? null : `${name} does not reach ${lacked}`;
+  if (lacked !== undefined) return `${name} does not reach ${lacked}`;
+  const theirs = links.statusOf(route)?.problems;
+  if (theirs === undefined) return `${name} has sent no recent report`;
+  const worse = theirs.find((group) => isWorse(group, problems));
+  if (worse !== undefined) return `${name} has a problem (${worse.kind}): ${worse.reason}`;
+  // A full report may have been truncated. Notices come last, so if it ends with one, it lacks no problem.
+  const isComplete = theirs.length < REPORT_PROBLEMS_MAX || isNoticeKind(theirs.at(-1)!.kind);
+  return isComplete ? null : `${name} has more problems than it can report`;
+}
+
+/** Whether clients would lose something by moving to a box with this problem. An expired certificate counts
+ *  even if ours has expired too, because only new connections check it. */
+function isWorse({ kind, code, about, accounts, count }: ProblemGroup, own: readonly Problem[]): boolean {
+  if (code === EXPIRED) return true;
+  if (!isStoppingKind(kind)) return false;
+  const same = own.filter((problem) => problem.kind === kind);
+  if (count === 0) return !same.some((problem) => readGroup(problem).about === about);
+  const ours = new Set(same.flatMap(({ account }) => (account === undefined ? [] : peerText(account))));
+  return count > ours.size || accounts.some((account) => !ours.has(account));
 }

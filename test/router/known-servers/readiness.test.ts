@@ -3,6 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { drain } from "../../../src/appliance/drain.ts";
 import type { DialFailure } from "../../../src/connection/session/close.ts";
+import { dateOf } from "../../../src/lib/clock.ts";
 import { readPeerChanges } from "../../../src/protocol/route-peers.ts";
 import { REFUSED_DIAL } from "../../support/dial-failure.ts";
 import { routeInfoOf, url } from "../../support/test-server.ts";
@@ -140,7 +141,8 @@ describe("a drain", () => {
     const results = Promise.all(
       all.map((box) => {
         const lameDuck = (): void => box.core.lameDuck(times, box.now, () => {});
-        return drain({ core: box.core, clock: box.core.environment.clock, planTurn() {}, lameDuck });
+        const { core, ownProblems: problems } = box;
+        return drain({ core, clock: core.environment.clock, problems, planTurn() {}, lameDuck });
       }),
     );
     do all[0]!.pass(1);
@@ -162,6 +164,43 @@ describe("a drain", () => {
     expect(await drained(two)).toEqual([null]);
     two.dialB(["n1.b"]);
     expect(await drained(one)).toEqual(['"gw-2" is being drained too']);
+  });
+
+  test("refuses while the other box has a critical problem that this one does not have", async () => {
+    const one = new Box("gw-1");
+    const two = new Box("gw-2", { leaf: { remotes: [{ account: "ACC" }] } });
+    one.join(two);
+    expect(await drained(one)).toEqual([expect.stringMatching(/^"gw-2" has a problem \(account down\): /)]);
+    expect(await drained(two)).toEqual([null]);
+  });
+
+  test("is not prevented by an outage that both boxes have", async () => {
+    const [one, two] = boxes(2);
+    one.join(two);
+    one.pass(10);
+    expect(one.status.problems).toMatchObject([{ kind: "region down", servers: ["gw-1", "gw-2"] }]);
+    expect(await drained(one)).toEqual([null]);
+  });
+
+  test("refuses once the other box's certificate has expired, but not before", async () => {
+    const [one, two] = [new Box("gw-1"), new Box("gw-2")];
+    one.join(two);
+    const date = dateOf(two.core.environment.clock);
+    for (const box of [one, two]) box.running = { ...box.running, notAfter: { leafnode: date - 1 } };
+    one.pass(2);
+    expect(await drained(one)).toEqual([expect.stringContaining("the leafnode certificate has expired")]);
+    two.running = { ...two.running, notAfter: { leafnode: date + 3_600_000 } };
+    expect(await drained(one)).toEqual([null]);
+  });
+
+  test("does not count on a box whose report is missing, or may have been truncated", async () => {
+    const [one, two] = boxes(2);
+    const route = one.join(two);
+    two.sendsReports = false;
+    expect(await drained(one)).toEqual(['"gw-2" has sent no recent report']);
+    const problems = Array.from({ length: 16 }, (_, at) => ({ kind: "over budget", about: `region ${at}` }));
+    route.send(`INFO ${JSON.stringify({ server_id: "Ngw-2", isthmus_report: { problems } })}`);
+    expect(await drained(one)).toEqual(['"gw-2" has more problems than it can report']);
   });
 
   test("of two boxes at the same moment stops at most one", async () => {
