@@ -73,7 +73,8 @@ function whyNoTakeover({ core, problems }: DrainingServer, route: RouteSession):
  *  even if ours has expired too, because only new connections check it. */
 function isWorse({ kind, code, about, accounts, count }: ProblemGroup, own: readonly Problem[]): boolean {
   if (code === EXPIRED) return true;
-  if (!isStoppingKind(kind)) return false;
+  // A server is cut off from all boxes or from none, but a box that has restarted may know only its host.
+  if (!isStoppingKind(kind) || kind === "server cut off") return false;
   const same = own.filter((problem) => problem.kind === kind);
   if (count === 0) return !same.some((problem) => readGroup(problem).about === about);
   const ours = new Set(same.flatMap(({ account }) => (account === undefined ? [] : peerText(account))));

@@ -182,6 +182,23 @@ describe("a drain", () => {
     expect(await drained(one)).toEqual([null]);
   });
 
+  test("is not prevented by a cut-off server that the other box knows by another name", async () => {
+    const [one, two] = boxes(2);
+    one.join(two);
+    for (const box of [one, two]) box.dialB(["n1.b", "n2.b"]);
+    one.fromB("n1");
+    const second = one.fromB("n2");
+    one.pass(3);
+    second.disconnect();
+    const restarted = new Box("gw-3", WITH_B);
+    for (const box of [one, two]) box.join(restarted);
+    restarted.dialB(["n1.b", "n2.b"]);
+    one.pass(60);
+    const namesAt = (box: Box) => box.ownProblems.map(({ kind, about }) => `${kind}: ${about}`);
+    expect([one, restarted].map(namesAt)).toEqual([["server cut off: n2"], ["server cut off: n2.b"]]);
+    expect(await drained(restarted)).toEqual([null]);
+  });
+
   test("refuses once the other box's certificate has expired, but not before", async () => {
     const [one, two] = [new Box("gw-1"), new Box("gw-2")];
     one.join(two);
