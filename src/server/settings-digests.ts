@@ -43,7 +43,9 @@ function partsOf(settings: Settings): { [part in keyof SettingsDigests]?: readon
   if (operator != null) {
     const { operators, pinnedAccounts } = operator.trust;
     const keys = operators.map(({ subject, signingKeys }) => [subject, sorted(signingKeys)]);
-    return { accounts: [...keys, [systemAccount], ["pinned", sorted(pinnedAccounts ?? [])]] };
+    // A directory gets its accounts from other servers, so there the preloaded JWTs are only a start.
+    const jwts = operator.directory ? [] : operator.preload;
+    return { accounts: [...keys, ...jwts, [systemAccount], ["pinned", sorted(pinnedAccounts ?? [])]] };
   }
   return {
     // The limits of an account are left out, because they apply to each server separately.

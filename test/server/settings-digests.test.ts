@@ -1,6 +1,8 @@
 // The digests by which the boxes of a cluster compare their files.
 
 import { expect, expectTypeOf, test } from "bun:test";
+import { encodeAccount, encodeOperator } from "@nats-io/jwt";
+import { createAccount, createOperator } from "@nats-io/nkeys";
 import { coreOptions } from "../../src/appliance/core-options.ts";
 import type { CoreOptions } from "../../src/server/options.ts";
 import { Digests, type Public, type Value } from "../../src/server/settings-digests.ts";
@@ -74,6 +76,18 @@ test.each([
   ["mappings", '"newer"', '"newest"'],
 ])("only the digest of the %s changes if %s becomes %s", (part, before, after) => {
   expect(partsThatDiffer(TEXT.replace(before, after))).toEqual([part]);
+});
+
+test("preloaded accounts count with a memory resolver, but not with a directory", async () => {
+  const [signer, system, shop] = [createOperator(), createAccount(), createAccount()];
+  const operator = await encodeOperator("acme", signer, { system_account: system.getPublicKey() });
+  const few = { [system.getPublicKey()]: await encodeAccount("SYS", system, {}, { signer }) };
+  const more = { ...few, [shop.getPublicKey()]: await encodeAccount("SHOP", shop, {}, { signer }) };
+  const file = (resolver: unknown, preload: object): string =>
+    JSON.stringify({ operator, resolver, resolver_preload: preload });
+  expect(partsThatDiffer(file("MEMORY", few), file("MEMORY", more))).toEqual(["accounts"]);
+  const full = (dir: string) => ({ type: "full", dir });
+  expect(partsThatDiffer(file(full("/a"), few), file(full("/b"), more))).toEqual([]);
 });
 
 test("no digest depends on the order of the file", () => {
