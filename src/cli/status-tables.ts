@@ -116,12 +116,12 @@ function knownServerLines({ regions, edges }: Statusz, columns: number, isWhole:
   ];
 }
 
-function regionCells(status: RegionStatus, { problems }: Statusz): string[] {
-  const { name, link, rtt, report } = status;
+function regionCells({ name, link, rtt, report }: RegionStatus, status: Statusz): string[] {
   const millis = millisOf(rtt);
   const first = [name || "-", link === "own" ? "this region" : link, millis === null ? "" : duration(millis)];
-  const count = problems.filter(({ region }) => region === name).length;
-  const known = report === undefined && count === 0 ? "?" : `${count}`;
+  const count = status.problems.filter(({ region }) => region === name).length;
+  const isKnown = link === "own" ? isClusterKnown(status) : report !== undefined;
+  const known = isKnown || count > 0 ? `${count}` : UNKNOWN;
   if (report === undefined) return [...first, "?", "?", "?", known];
   const { active, standbys, accounts, accounts_up: up } = report;
   return [...first, active || "none", `${standbys}`, accounts === 0 ? "-" : `${up} of ${accounts}`, known];

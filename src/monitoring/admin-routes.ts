@@ -180,7 +180,7 @@ async function handleDismiss(actions: AdminActions, name: string): Promise<Admin
   if (superCluster === null) {
     const dismissal = actions.dismissServer(name);
     return dismissal === null
-      ? refused(404, `no missing server has the name or host "${name}"`)
+      ? refused(404, `no missing server has the name or host "${name}" here; ask a box that reports it`)
       : done(dismissal);
   }
   try {

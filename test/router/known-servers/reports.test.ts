@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { statusLines } from "../../../src/cli/status.ts";
 import { SERVER_LINE_BYTES } from "../../../src/lib/limits.ts";
 import { PRODUCT_VERSION } from "../../../src/lib/version.ts";
+import { findingsOf } from "../../../src/monitoring/api/status.ts";
 import { METRICS } from "../../../src/monitoring/metrics/catalogue.ts";
 import { scrapeProblems } from "../../../src/monitoring/metrics/regions.ts";
 import { MetricsText } from "../../../src/monitoring/metrics/text.ts";
@@ -93,6 +94,7 @@ describe("the status of a box", () => {
     one.pass(10);
     expect(route.received().join()).not.toContain("isthmus_report");
     expect(screenOf(one)).toMatch(/^no known problems[\s\S]*^\? nats-2: nats-servers send no report$/m);
+    expect(screenOf(one)).toMatch(/^A +this region +\?$/m);
   });
 });
 
@@ -117,6 +119,16 @@ describe("the report of another box", () => {
       expect(regions[0]!.report).toEqual({ active: "A", standbys: 0, accounts: 0, accounts_up: 0 });
     }
     expect(one.ownProblems.map(({ kind }) => kind)).toEqual(["region down"]);
+  });
+
+  test("cannot push this box's account out of an entry", () => {
+    const { one, route } = pair({ leaf: { remotes: [{ account: "ACC" }] } }, {});
+    const { kind, code } = one.ownProblems[0]!;
+    const accounts = ["A1", "A2", "A3", "A4", "A5"];
+    route.send(reportLine("gw-2", { problems: [{ kind, code, accounts, count: 5 }] }));
+    expect(findingsOf(one.status)).toMatchObject([
+      { kind: "account down", account_count: 6, accounts: expect.arrayContaining(["ACC"]) },
+    ]);
   });
 
   test("is bounded and escaped, and a malformed one leaves the box unknown", () => {
@@ -172,6 +184,13 @@ describe("different settings", () => {
     one.core.reconfigure({ ...one.core.options, accounts: two.core.options.accounts });
     one.pass(2);
     for (const box of [one, two]) expect(screenOf(box)).toStartWith("no problems, as seen");
+  });
+
+  test("do not count while the box with the old ones is being drained", () => {
+    const { one, two } = pair(users("a"), users("a", "b"));
+    two.core.lameDuck({ durationMillis: 120_000, gracePeriodMillis: 10_000 }, two.now, () => {});
+    one.pass(100);
+    for (const box of [one, two]) expect([...box.everReported]).toEqual([]);
   });
 
   test("name the box that is the exception first", () => {

@@ -174,7 +174,8 @@ export function entryOfGroups(
 ): RegionProblem {
   const { group } = all[0]!;
   const { kind, code, about, since } = group;
-  const accounts = [...new Set(all.flatMap(({ group }) => group.accounts))].sort();
+  // The first report's accounts are named first, so that another box cannot push ours out of the list.
+  const accounts = [...new Set(all.flatMap(({ group }) => group.accounts))];
   const hop = HOPS.find((each) => each === group.hop);
   return {
     region: printable(region),
@@ -187,7 +188,7 @@ export function entryOfGroups(
     ...(since === "" ? {} : { since }),
     servers: [...new Set(all.map(({ server }) => printable(server)))].sort(),
     reported,
-    accounts: accounts.slice(0, NAMED_ACCOUNTS_MAX),
+    accounts: accounts.slice(0, NAMED_ACCOUNTS_MAX).sort(),
     account_count: Math.max(accounts.length, ...all.map(({ group }) => group.count)),
   };
 }

@@ -33,11 +33,12 @@ function* accountsDiffer({ gateways, leafs, inspector }: Core): Iterable<Found> 
 }
 
 /** Yields one entry for each part in which the boxes of our cluster, or a pair of sidecars, disagree. All of
- *  them word it alike, and name the smallest group first. */
+ *  them word it alike, and name the smallest group first. A box in lame duck mode takes no part, because it
+ *  keeps its old settings for minutes during a rolling restart. */
 function* settingsDiffer(core: Core): Iterable<Found> {
   const peers = receivedReports(core).filter(({ gateway }) => arePeers(ownName(core), gateway));
   const others = [...core.regions.boxReports(), ...peers];
-  if (others.length === 0) return;
+  if (others.length === 0 || core.lame !== null) return;
   const own = { server: core.regions.reporter, report: { settings: core.digests.of(core.options) } };
   for (const about of SETTINGS_PARTS) {
     const all = [own, ...others].filter(({ report }) => report.settings?.[about] !== undefined);

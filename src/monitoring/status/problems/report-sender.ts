@@ -96,7 +96,8 @@ export class ReportSender {
   }
 
   #sendToBoxes(core: Core, routes: readonly Session[], problems: readonly Problem[]): void {
-    const report = shortened({ ...ownReport(core, problems), settings: core.digests.of(core.options) });
+    const settings = core.lame === null ? core.digests.of(core.options) : {};
+    const report = shortened({ ...ownReport(core, problems), settings });
     const line = reportLine({ ...report, box: figuresOfBox(core) }, core.options.client.serverId);
     for (const route of routes) {
       const last = this.#sent.get(route);
