@@ -60,6 +60,24 @@ describe("addresses", () => {
   });
 });
 
+test("an account whose name differs only in case is a problem, unless the rules leave it out", () => {
+  const reasons = (theirs: string[], entry = {}) => {
+    const world = new Tunneled({ entry });
+    const { core } = world.east;
+    core.reconfigure({ ...core.options, tunnel: { ...core.options.tunnel!, accountNames: ["App", "SYS"] } });
+    const { acceptor } = world.connect();
+    for (const name of theirs)
+      acceptor.send(infoLine({ gateway: "west" }, { gateway_cmd: 2, gateway_cmd_payload: btoa(name) }));
+    world.pass(100);
+    const found = TUNNEL_CHECKS.flatMap((check) => [...check(core)]);
+    return found.flatMap(({ kind, reason }) => (kind === "account name differs" ? reason : []));
+  };
+  expect(reasons(["APP"])).toEqual(['it is "App" here, but "APP" in west, so its messages do not cross']);
+  expect(reasons(["APP", "App"])).toEqual([]);
+  expect(reasons(["OTHER"])).toEqual([]);
+  expect(reasons(["APP"], { accounts: {} })).toEqual([]);
+});
+
 test("a system account that the nats-servers do not have is a problem", () => {
   const world = new Tunneled({ gateway: { tunnel: { urls: ["nats://east:7223"] } } });
   const kindsAt = ({ core }: typeof world.east) =>

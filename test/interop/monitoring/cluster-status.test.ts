@@ -2,7 +2,7 @@
 
 import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
-import type { Member } from "../../lab/member.ts";
+import type { JsonObject, Member } from "../../lab/member.ts";
 import { commandAt, expectProblem } from "../../lab/monitoring/commands.ts";
 import { loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -32,7 +32,7 @@ describeWith("two boxes beside a region of nats-server", ["isthmus", "2.15"], ()
     });
     const startBox = (name: string, listen: string, account: string): Promise<Member> =>
       world.run(name, "isthmus", { admin: join(world.dir, `${name}.sock`), ...keysOf(listen, account) });
-    await world.run("west-1", "2.15", {
+    const remote = await world.run("west-1", "2.15", {
       accounts: accountsWith("APP"),
       gateway: { name: "west", listen: west },
     });
@@ -50,7 +50,14 @@ describeWith("two boxes beside a region of nats-server", ["isthmus", "2.15"], ()
     expect((await commandAt(one, "reload")).code).toBe(0);
     await shows(two, /^no problems, as[\s\S]*^gw-1 +up +\S+ +0 +0 +west .*\ngw-2 +up +\S+ +0 +0 +west /m);
 
-    await world.run("nats-3", "2.15", keysOf(loopback(), "APP"));
+    // The mistake can also be repaired in the other region.
+    const renamed = (config: JsonObject) => ({ ...config, accounts: accountsWith("app") });
+    for (const box of [one, two]) await box.reload(renamed);
+    await shows(two, /^account name differs in east.*: app\n {2}at gw-1, gw-2: /m);
+    await remote.reload(renamed);
+    await shows(two, /^no problems/);
+
+    await world.run("nats-3", "2.15", keysOf(loopback(), "app"));
     await shows(two, /^no known problems[\s\S]*^nats-3 +unknown /m);
   });
 });

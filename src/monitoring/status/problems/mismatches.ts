@@ -61,16 +61,22 @@ function* accountNamesDiffer(core: Core): Iterable<Found> {
     const lacked = [...core.ownAccounts].filter(
       (id) => !isNamed(id) && !core.isSystem(id) && !rules.out(id).isClosed,
     );
-    const names = new Map(lacked.map((id) => [core.accounts.text(id).toLowerCase(), core.accounts.text(id)]));
-    for (const id of names.size === 0 ? [] : accounts.keys()) {
-      const [theirs, about] = [core.accounts.text(id), regionOf(gateway)];
-      const account = names.get(theirs.toLowerCase());
-      if (account === undefined || core.hasAccount(id) || !isNamed(id)) continue;
-      if (report?.removed.includes(theirs)) continue;
-      names.delete(theirs.toLowerCase());
-      const reason = `it is "${account}" here, but "${theirs}" in ${about}, so its messages do not cross`;
-      yield { kind: "account name differs", account, about, reason };
-    }
+    if (lacked.length === 0) continue;
+    const textOf = (id: number): string => core.accounts.text(id);
+    const extra = [...accounts.keys()].filter((id) => !core.hasAccount(id) && isNamed(id)).map(textOf);
+    const current = extra.filter((name) => !report?.removed.includes(name));
+    yield* namesInOtherCase(lacked.map(textOf), current, regionOf(gateway));
+  }
+}
+
+/** `ours` are the accounts that only we have, and `theirs` those that only the region `about` has. */
+export function* namesInOtherCase(ours: string[], theirs: string[], about: string): Iterable<Found> {
+  const spellings = Map.groupBy(theirs, (name) => name.toLowerCase());
+  for (const account of ours) {
+    const other = spellings.get(account.toLowerCase())?.[0];
+    if (other === undefined) continue;
+    const reason = `it is "${account}" here, but "${other}" in ${about}, so its messages do not cross`;
+    yield { kind: "account name differs", account, about, reason };
   }
 }
 

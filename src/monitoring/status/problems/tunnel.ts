@@ -1,5 +1,6 @@
 // Finds the problems that only a tunnel has, or that a tunnel detects differently from a router.
 
+import { configuredRules } from "../../../access/border/rules.ts";
 import { optionsOf } from "../../../connection/gateway/options.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import { timeText } from "../../../lib/go-time.ts";
@@ -14,6 +15,7 @@ import { faultOfCluster } from "../delivery/outage-faults.ts";
 import { outageText } from "../remote-state.ts";
 import type { Found } from "./kinds.ts";
 import { refusedServers } from "./links.ts";
+import { namesInOtherCase } from "./mismatches.ts";
 
 export const TUNNEL_CHECKS = [
   deliveryFaults,
@@ -28,6 +30,7 @@ export const TUNNEL_CHECKS = [
   deniedQueueMessages,
   otherRules,
   otherAccounts,
+  accountNamesDiffer,
   withoutFailover,
 ];
 
@@ -105,6 +108,20 @@ function* otherAccounts({ tunnel: { localRegion } }: TunnelCore): Iterable<Found
   const others = namesText(localRegion.withOtherAccounts);
   const reason = `nats.conf lists different accounts than on ${others}, so some messages from other regions are dropped`;
   yield { kind: "accounts differ", hop: "local server", about: localRegion.name, reason };
+}
+
+/** Compares the accounts in nats.conf with those for which each region has sent its interest. */
+function* accountNamesDiffer({ tunnel, accounts }: TunnelCore): Iterable<Found> {
+  const own = new Set(tunnel.options.accountNames);
+  for (const about of own.size === 0 ? [] : tunnel.regions.keys()) {
+    const all = [...tunnel.connectionsOf(about, "outbound")].flatMap(({ relay }) => [...relay.accounts.all]);
+    const named = new Set(
+      all.flatMap(([id, state]) => (id !== 0 && state.hasSnapshot ? accounts.text(id) : [])),
+    );
+    const shared = configuredRules(tunnel.options.rules, about)?.accounts;
+    const lacked = [...own.difference(named)].filter((name) => shared?.has(name) ?? true);
+    yield* namesInOtherCase(lacked, [...named.difference(own)], about);
+  }
 }
 
 /** Finds outbound connections that could not fail over if their remote server failed. Connections for which
