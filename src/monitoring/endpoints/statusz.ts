@@ -30,6 +30,7 @@ const UNKNOWN = {
 } as const;
 
 export const ABSENT_EDGES_SHOWN = 100;
+const EDGES_OF_A_BOX_SHOWN = 12;
 
 export function statusz(source: ProblemSource & Pick<MonitorSource, "incidents">): Statusz {
   const { core } = source;
@@ -92,20 +93,26 @@ function serversOf(core: Core, { name, link }: RegionStatus): KnownServer[] {
 }
 
 function edgesOf(core: Core): Edges {
-  const { edges } = core.knownServers;
+  const { edges, peers } = core.knownServers;
   const { absent } = edges.states(core.now());
   const shown = absent.slice(0, ABSENT_EDGES_SHOWN).sort((one, other) => other.since! - one.since!);
+  const elsewhere = peers
+    .edgesElsewhere(EDGES_OF_A_BOX_SHOWN)
+    .map(({ name, address: host, scope, box }): KnownServer => {
+      return { name: name || host, host, state: "up", account: scope, box: box! };
+    });
   return {
     connected: edges.connected,
     absent: absent.length,
     absent_servers: shown.map((edge) => ({ ...knownServer(core, edge), account: edge.account })),
+    ...omitEmpty({ elsewhere }),
   };
 }
 
 function knownServer({ environment }: Core, server: ServerState): KnownServer {
-  const { name, host, since } = server;
+  const { name, host, since, box } = server;
   const when = since === null ? {} : { since: timeText(environment.clock, since) };
-  return { name, host, state: shownState(server), ...when };
+  return { name, host, state: shownState(server), ...when, ...(box === undefined ? {} : { box }) };
 }
 
 /** The problems say why a server is missing, and whether that matters yet. */

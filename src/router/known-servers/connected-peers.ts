@@ -4,7 +4,7 @@
 import type { Session } from "../../connection/session/session.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { SHARED_PEERS_MAX } from "../../lib/limits.ts";
-import { type PeerChanges, type PeerEntry, peersLines } from "../../protocol/route-peers.ts";
+import { type PeerChanges, type PeerEntry, peersLines, peerText } from "../../protocol/route-peers.ts";
 import type { Routes } from "../peers/routes.ts";
 import type { RouteSession } from "../route/session.ts";
 
@@ -14,6 +14,8 @@ const FIRST_LIST_MILLIS: Millis = 10_000;
 export interface ConnectedPeer extends PeerEntry {
   /** When the peer was last heard. It is set when its connection ends. */
   leftAt?: Millis;
+  /** The name of the server to which it is connected; absent if that is this server. */
+  box?: string;
 }
 
 export interface EdgeChanges {
@@ -46,6 +48,12 @@ export class ConnectedPeers {
     const { joined, left } = this.#edges;
     this.#edges = { joined: new Set(), left: [] };
     return { joined: [...joined], left };
+  }
+
+  /** Returns the first `count` edge servers of each other server of the cluster. */
+  edgesElsewhere(count: number): ConnectedPeer[] {
+    const edgesOf = (list: Map<number, ConnectedPeer>) => list.values().filter(({ kind }) => kind === "edge");
+    return [...this.#others.values().flatMap((list) => edgesOf(list).take(count))];
   }
 
   #began(peer: ConnectedPeer): void {
@@ -101,7 +109,9 @@ export class ConnectedPeers {
       list.delete(connection);
       this.#ended(peer);
     }
-    for (const peer of joined) {
+    const box = peerText(route.peer.serverName);
+    for (const entry of joined) {
+      const peer = { ...entry, box };
       if (list.size >= SHARED_PEERS_MAX || list.has(peer.connection)) continue;
       list.set(peer.connection, peer);
       this.#began(peer);

@@ -98,7 +98,7 @@ export class RegionServers {
     });
     const states = Array.from(
       up.values(),
-      ({ name, address }): ServerState => ({ ...named(name, address), state: "up", since: null }),
+      ({ name, address, box }): ServerState => ({ ...named(name, address), state: "up", since: null, box }),
     );
     return [...states, ...absent];
   }

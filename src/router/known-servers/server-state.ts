@@ -26,6 +26,8 @@ export interface ServerState {
   readonly fault?: LinkFault | undefined;
   /** When it left, or when its logins began to fail; null while it is up. */
   readonly since: Millis | null;
+  /** For a server of another region: the box that it has dialed, unless that is this box. */
+  readonly box?: string | undefined;
 }
 
 /** Returns a peer's `server_name`, or "" if it has none. Such a server gives its id as its name, and gets a

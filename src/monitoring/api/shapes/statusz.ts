@@ -55,6 +55,8 @@ export interface KnownServer {
   readonly since?: string;
   /** Only for an edge server: the account to which it logs in. */
   readonly account?: string;
+  /** The other box of our cluster to which it is connected; absent if it is connected to this box. */
+  readonly box?: string;
 }
 
 /** The edge servers of the whole cluster. /leafz lists those that are connected to this server. */
@@ -64,6 +66,8 @@ export interface Edges {
   readonly absent: number;
   /** Up to 100 of those, the latest first. If there are more, each account gets an equal share. */
   readonly absent_servers: readonly KnownServer[];
+  /** Up to 12 of the edge servers of each other box; absent if there are none. */
+  readonly elsewhere?: readonly KnownServer[];
 }
 
 /** The messages to or from one region that a rule has denied. */
