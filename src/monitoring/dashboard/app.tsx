@@ -5,7 +5,7 @@ import { useEffect, useErrorBoundary, useRef, useState } from "preact/hooks";
 import { count, duration, millisOf, timeOf } from "../api/format.ts";
 import { ClientsPage } from "./clients.tsx";
 import { clock } from "./clock.ts";
-import { hrefOf, useLive, useRoute } from "./hooks.ts";
+import { hrefOf, useIsCluster, useLive, useRoute } from "./hooks.ts";
 import { ExplainPage, InterestPage } from "./interest.tsx";
 import { LeafsPage } from "./leafs.tsx";
 import { LinksPage } from "./link-page.tsx";
@@ -61,6 +61,7 @@ export function App(): JSX.Element {
           <Losses />
         </div>
         <div id="content" role="tabpanel" tabIndex={-1} aria-labelledby={`tab-${tab.id}`}>
+          {tab.id !== "map" && <Scope />}
           <Content key={tab.id} tab={tab} path={path} />
         </div>
       </main>
@@ -69,6 +70,16 @@ export function App(): JSX.Element {
         <span>Updated every {isTunnel ? "few" : "two"} seconds while this page is visible. Read-only.</span>
       </footer>
     </>
+  );
+}
+
+function Scope(): JSX.Element | null {
+  const { snapshot } = useLive();
+  if (!useIsCluster()) return null;
+  return (
+    <p class="unknown quiet">
+      This tab covers only this box, <Name text={snapshot!.varz.server_name} />.
+    </p>
   );
 }
 

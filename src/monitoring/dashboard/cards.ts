@@ -1,6 +1,6 @@
 // Builds the map's cards: one for each other region, and one for all leaf node links to the same cluster.
 
-import { many } from "../api/format.ts";
+import { many, namesText } from "../api/format.ts";
 import type { LinkHealth, LinkSummary } from "../api/links.ts";
 import { type RegionLink, regionLinks } from "../api/regions.ts";
 import type { OwnRegion } from "../api/shapes/gatewayz.ts";
@@ -22,7 +22,7 @@ export interface Card extends Pick<LinkSummary, Shown> {
 /** Ordered from worst to best. */
 const STATES: readonly Card["state"][] = ["down", "oneway", "connecting", "degraded", "up", "standby", "off"];
 
-type Status = Pick<Statusz, "regions" | "problems">;
+type Status = Pick<Statusz, "regions" | "problems" | "boxes">;
 
 export function cardsOf(links: readonly LinkSummary[], status: Status, own?: OwnRegion): Card[] {
   const leafs = links.filter(({ kind }) => kind === "hub" || kind === "spoke");
@@ -44,10 +44,13 @@ export function worstFirst(cards: readonly Card[]): Card[] {
   return cards.toSorted((a, b) => rank(a) - rank(b));
 }
 
-function regionCard(link: RegionLink, { regions, problems }: Status): Card {
+function regionCard(link: RegionLink, { regions, problems, boxes }: Status): Card {
   const { report, servers = [] } = regions.find(({ name }) => name === link.name) ?? {};
   const card = { ...link, servers, ...(report === undefined ? {} : { report }) };
   if (link.state !== "up") return card;
+  // The link may work at this box, and fail at another.
+  const fault = boxes && problems.find(({ about, reported }) => !reported && about === link.name);
+  if (fault) return { ...card, state: "degraded", why: `At ${namesText(fault.servers)}: ${fault.kind}` };
   const kinds = problems
     .filter(({ region, reported }) => reported && region === link.name)
     .map(({ kind }) => kind);

@@ -5,6 +5,7 @@ import { useContext, useEffect, useRef, useState } from "preact/hooks";
 import type { Trafficz } from "../api/shapes/trafficz.ts";
 import { fetchJson, type Params, urlOf } from "./api.ts";
 import { type Live, POLL_MILLIS, SUPER_CLUSTER_POLL_MILLIS } from "./live.ts";
+import { boxesOf } from "./members.ts";
 
 export const LiveContext = createContext<Live | null>(null);
 
@@ -127,4 +128,8 @@ export function usePage(limit: number, ...selection: readonly unknown[]) {
     offset: page.of === of ? page.offset : 0,
     onOffset: (offset: number) => setPage({ of, offset }),
   };
+}
+
+export function useIsCluster(): boolean {
+  return boxesOf(useLive().snapshot?.status ?? {}).length > 0;
 }

@@ -9,7 +9,7 @@ import type { Leaf, Leafz } from "../api/shapes/leafz.ts";
 import type { KnownServer } from "../api/shapes/statusz.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
-import { hrefOf, useDebounced, useLive, usePage, usePolled } from "./hooks.ts";
+import { hrefOf, useDebounced, useIsCluster, useLive, usePage, usePolled } from "./hooks.ts";
 import { Badge, Name, StateBadge } from "./state.tsx";
 import { type Column, Field, figure, Pager, Table } from "./table.tsx";
 
@@ -70,11 +70,12 @@ const ABSENT_LIMIT = 10;
 function AbsentEdges(): JSX.Element | null {
   const { absent = 0, absent_servers: servers = [] } = useLive().snapshot?.status.edges ?? {};
   const page = usePage(ABSENT_LIMIT, servers.length);
+  const isCluster = useIsCluster();
   if (absent === 0) return null;
   return (
     <section class="panel" aria-label="Missing edge servers">
       <div class="bar">
-        <h2>Missing edge servers</h2>
+        <h2>Missing edge servers{isCluster && " of all boxes"}</h2>
         <Pager {...page} total={servers.length} what={absent > servers.length ? "most recent" : "servers"} />
       </div>
       <Table

@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { bytes, bytesPerSecond, perSecond } from "../api/format.ts";
 import type { Card } from "./cards.ts";
-import { hrefOf } from "./hooks.ts";
+import { hrefOf, useIsCluster } from "./hooks.ts";
 import { type Figure, type LinkRow, rowsOf } from "./link-rows.ts";
 import type { LiveSnapshot } from "./live.ts";
 import { Name, StateIcon } from "./state.tsx";
@@ -47,6 +47,7 @@ export function LinkTable({
   const rows = rowsOf(cards, routes, snapshot.history, sort);
   return (
     <section class="panel link-table" aria-label="Rates">
+      {useIsCluster() && <h3>Links of this box</h3>}
       {rows.length > LIMIT && (
         <Pager offset={offset} limit={LIMIT} total={rows.length} what="links" onOffset={setOffset} />
       )}

@@ -7,6 +7,9 @@ import type { RegionLoss, RegionStatus } from "../api/shapes/statusz.ts";
 
 export const LOSSES_TITLE = "Messages lost, last hour";
 
+/** Boxes do not share their incidents with each other. */
+export const LOSSES_SCOPE = "this box and other regions";
+
 interface LossFigure {
   readonly state: "up" | "degraded" | "down";
   readonly text: string;

@@ -6,13 +6,14 @@ import { bytesPerSecond, count, duration, grouped, many, perSecond } from "../ap
 import { isEdge, LINK_KINDS, type LinkSummary } from "../api/links.ts";
 import type { Historyz } from "../api/shapes/history.ts";
 import type { Edges } from "../api/shapes/statusz.ts";
+import { isClusterKnown } from "../api/status.ts";
 import { type Card, cardsOf, worstFirst } from "./cards.ts";
-import { Figure } from "./figure.tsx";
+import { Figure, type FigureProps } from "./figure.tsx";
 import { HistoryCharts } from "./history.tsx";
-import { hrefOf, useLive } from "./hooks.ts";
+import { hrefOf, useIsCluster, useLive } from "./hooks.ts";
 import { LinkTable } from "./link-table.tsx";
 import type { LiveSnapshot } from "./live.ts";
-import { LOSSES_TITLE, noLossFigure } from "./loss-texts.ts";
+import { LOSSES_SCOPE, LOSSES_TITLE, noLossFigure } from "./loss-texts.ts";
 import { edgeMembersOf, shareState } from "./members.ts";
 import { type Rate, rateOf, ratesOf } from "./rates.ts";
 import { Centre, MemberList, RegionServers } from "./region.tsx";
@@ -25,6 +26,7 @@ const CARDS_MAX = 10;
 
 export function MapPage(): JSX.Element {
   const { snapshot } = useLive();
+  const scope = useIsCluster() ? " at this box" : "";
   if (snapshot === null) return <p class="empty">Loading …</p>;
   const { links, region, status } = snapshot;
   const cards = cardsOf(links, status, region);
@@ -55,9 +57,9 @@ export function MapPage(): JSX.Element {
         </div>
         <div>
           {status.regions.length > 1 ? (
-            <HistoryCharts name="regions" sum="between regions" />
+            <HistoryCharts name="regions" sum={`between regions${scope}`} />
           ) : (
-            <HistoryCharts name="total" sum="in total" />
+            <HistoryCharts name="total" sum={`in total${scope}`} />
           )}
           {links.length > 0 ? (
             <LinkTable cards={cards} snapshot={snapshot} />
@@ -84,12 +86,16 @@ function Figures({ snapshot }: { snapshot: LiveSnapshot }): JSX.Element {
   const serversUp = servers.filter(({ state }) => state === "up").length;
   const regionsUp = regions.filter(({ link }) => link === "up").length;
   const edges = edgesOf(snapshot);
+  const boxes = isClusterKnown(status) ? "all boxes" : "connected boxes";
   return (
     <dl class="figures">
-      {status.losses === undefined && <Figure name={LOSSES_TITLE} {...noLossFigure(status.regions)} />}
+      {status.losses === undefined && (
+        <Figure name={LOSSES_TITLE} scope={LOSSES_SCOPE} {...noLossFigure(status.regions)} />
+      )}
       {regions.length > 0 && (
         <Figure
           name="Regions connected"
+          scope={`regions: this box; servers: ${boxes}`}
           text={`${regionsUp} of ${regions.length}`}
           more={servers.length === 0 ? "" : `${serversUp} of ${many(servers.length, "server")}`}
           state={regionsUp < regions.length ? "down" : serversUp < servers.length ? "degraded" : "up"}
@@ -99,6 +105,7 @@ function Figures({ snapshot }: { snapshot: LiveSnapshot }): JSX.Element {
       {edges !== null && (
         <Share
           name="Edges connected"
+          scope={boxes}
           up={edges.connected}
           all={edges.connected + edges.absent}
           fault="missing"
@@ -117,20 +124,12 @@ function Figures({ snapshot }: { snapshot: LiveSnapshot }): JSX.Element {
   );
 }
 
-function Share({
-  name,
-  up,
-  all,
-  fault,
-}: {
-  name: string;
-  up: number;
-  all: number;
-  fault: string;
-}): JSX.Element {
+type ShareProps = Pick<FigureProps, "name" | "scope"> & { up: number; all: number; fault: string };
+
+function Share({ up, all, fault, ...title }: ShareProps): JSX.Element {
   const more = `${up < all ? grouped(all - up) : "none"} ${fault}`;
   return (
-    <Figure name={name} text={`${grouped(up)} of ${grouped(all)}`} more={more} state={shareState(up, all)} />
+    <Figure {...title} text={`${grouped(up)} of ${grouped(all)}`} more={more} state={shareState(up, all)} />
   );
 }
 
@@ -185,7 +184,7 @@ function CardView({ card, snapshot }: { card: Card; snapshot: LiveSnapshot }): J
           <span class="rtt">{card.rttMillis === null ? "" : duration(card.rttMillis)}</span>
         </span>
         {isThere ? why !== "" && <span class="why">{why}</span> : <Absence card={card} now={now} />}
-        <RegionServers card={card} now={now} />
+        <RegionServers card={card} {...snapshot} />
         {isThere && <Flows links={links} history={history} />}
       </a>
     </Wired>
@@ -193,8 +192,8 @@ function CardView({ card, snapshot }: { card: Card; snapshot: LiveSnapshot }): J
 }
 
 function EdgesCard({ edges, snapshot }: { edges: Edges; snapshot: LiveSnapshot }): JSX.Element {
-  const { links, leafz, history, now } = snapshot;
-  const { absent, connected } = edgeMembersOf(edges, links, now);
+  const { links, leafz, history, status, now } = snapshot;
+  const { absent, connected } = edgeMembersOf({ ...status, edges }, links, now);
   const all = edges.connected + edges.absent;
   const state = shareState(edges.connected, all);
   const local = links.filter(isEdge);
@@ -215,7 +214,7 @@ function EdgesCard({ edges, snapshot }: { edges: Edges; snapshot: LiveSnapshot }
           label="Connected edge servers"
           members={connected}
           restHref={local.length > 0 ? hrefOf("leafs") : undefined}
-          isDense={connected.named.length > 3}
+          isDense={connected.named.length > 3 && connected.named[0]!.note === ""}
         />
         {/* Only the busiest leaf nodes have a history, so the sum is right only if all are among them. */}
         {local.length > 0 && local.length >= leafz.leafnodes && <Flows links={local} history={history} />}
@@ -250,6 +249,7 @@ function Flows({ links, history }: { links: readonly LinkSummary[]; history: His
         </span>
       ))}
       <Spark lines={ways.map((of) => ({ of, values: ratesOf(history, links, `${of}_msgs`) }))} />
+      {useIsCluster() && <span class="scope">measured at this box</span>}
     </span>
   );
 }

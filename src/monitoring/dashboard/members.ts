@@ -1,17 +1,17 @@
 // Chooses the servers that the map's cards name. Their states come from /statusz. A card stays the same size
 // with thousands of servers, because it names only the first few, and broken ones come first.
 
-import { duration, grouped, timeOf } from "../api/format.ts";
+import { duration, grouped, many, timeOf } from "../api/format.ts";
 import { isEdge, type LinkHealth, type LinkSummary } from "../api/links.ts";
-import type { Edges, KnownServer } from "../api/shapes/statusz.ts";
+import type { BoxStatus, Edges, KnownServer, Statusz } from "../api/shapes/statusz.ts";
 
 interface Member {
   readonly name: string;
-  readonly state: LinkHealth;
+  readonly state: LinkHealth | "degraded";
   /** A role, or what is wrong. */
   readonly note: string;
   /** The key of the link whose page the name opens. */
-  readonly link?: string;
+  readonly link?: string | undefined;
 }
 
 /** The maximum numbers of names on a card: a region's servers, absent edges and connected edges. */
@@ -36,24 +36,57 @@ export interface NamedServers {
   readonly rest: string;
 }
 
+type Cluster = Pick<Statusz, "boxes" | "server_name">;
+
+/** Returns the boxes of our cluster, or none if this server is alone. */
+export function boxesOf({ boxes = [] }: Pick<Statusz, "boxes">): readonly BoxStatus[] {
+  return boxes.length > 1 ? boxes : [];
+}
+
+/** Names the servers of our own cluster. A route alone does not show that a box works, so a box is "up" only
+ *  if it has sent a report, and no problem was found by it or is about it. */
+export function ownMembersOf(status: Statusz, now: number): NamedServers {
+  const { servers = [] } = status.regions[0] ?? {};
+  const boxes = boxesOf(status).filter(({ state }) => state !== "missing");
+  if (boxes.length === 0)
+    return membersOf(servers, now, ({ name }) => (name === status.server_name ? "this server" : ""));
+  const problems = status.problems.filter(({ reported }) => !reported);
+  const members = boxes.map(({ name, state, clients = 0, edges = 0 }): Member => {
+    if (state !== "up") return { name, state: "connecting", note: "state unknown" };
+    const { length } = problems.filter((each) => each.about === name || each.servers.includes(name));
+    const facts = length > 0 ? many(length, "problem") : `${many(clients, "client")}, ${many(edges, "edge")}`;
+    const note = name === status.server_name ? `this box, ${facts}` : facts;
+    return { name, state: length > 0 ? "degraded" : "up", note };
+  });
+  const absent = servers.filter(({ state }) => state !== "up").map((server) => absentMember(server, now));
+  return brokenFirst([...members, ...absent]);
+}
+
+/** Says which box holds a server's connection; "" if this server is alone. */
+export function holderNote({ box }: Pick<KnownServer, "box">, status: Cluster): string {
+  return boxesOf(status).length === 0 ? "" : `at ${box ?? status.server_name}`;
+}
+
 /** `noteOf` gives the role of a server that is up. `now` is in milliseconds since 1970. */
 export function membersOf(
   servers: readonly KnownServer[],
   now: number,
-  noteOf: (name: string) => string,
+  noteOf: (server: KnownServer) => string,
 ): NamedServers {
-  const isUp = ({ state }: KnownServer): number => Number(state === "up");
-  const sorted = servers.toSorted((a, b) => isUp(a) - isUp(b) || byName(a, b));
-  const named = sorted
-    .slice(0, SERVERS_MAX)
-    .map(
-      (server): Member =>
-        isUp(server)
-          ? { name: server.name, state: "up", note: noteOf(server.name) }
-          : absentMember(server, now),
-    );
-  const hidden = sorted.slice(SERVERS_MAX);
-  const absent = hidden.filter((server) => !isUp(server)).length;
+  return brokenFirst(
+    servers.map((server) =>
+      server.state === "up"
+        ? { name: server.name, state: "up", note: noteOf(server) }
+        : absentMember(server, now),
+    ),
+  );
+}
+
+function brokenFirst(members: readonly Member[]): NamedServers {
+  const rank = ({ state }: Member): number => (state === "down" ? 0 : state === "up" ? 2 : 1);
+  const sorted = members.toSorted((a, b) => rank(a) - rank(b) || byName(a, b));
+  const [named, hidden] = [sorted.slice(0, SERVERS_MAX), sorted.slice(SERVERS_MAX)];
+  const absent = hidden.filter(({ state }) => state === "down").length;
   const rest = `and ${hidden.length} more${absent === 0 ? "" : `, ${absent} of them missing`}`;
   return { named, rest: hidden.length === 0 ? "" : rest };
 }
@@ -72,23 +105,30 @@ interface EdgeMembers {
   readonly connected: NamedServers;
 }
 
-/** `links` has this server's busiest leaf nodes first. `edges` counts those of the whole cluster. */
-export function edgeMembersOf(edges: Edges, links: readonly LinkSummary[], now: number): EdgeMembers {
+/** `links` has this server's busiest leaf nodes first. Each box gets an equal share of the names. */
+export function edgeMembersOf(
+  status: Cluster & { readonly edges: Edges },
+  links: readonly LinkSummary[],
+  now: number,
+): EdgeMembers {
+  const { edges } = status;
   const absent = distinct(edges.absent_servers.slice(0, ABSENT_MAX)).map((edge) => absentMember(edge, now));
-  const connected = distinct(links.filter(isEdge).slice(0, CONNECTED_MAX))
-    .map(({ name, key }): Member => ({ name, state: "up", note: "", link: key }))
+  const all: (Pick<KnownServer, "name" | "account" | "box"> & { key?: string })[] = [
+    ...links.filter(isEdge),
+    ...(edges.elsewhere ?? []),
+  ];
+  const byBox = [...Map.groupBy(all, ({ box }) => box).values()];
+  const shown = byBox.flatMap((group) => group.slice(0, Math.ceil(CONNECTED_MAX / byBox.length)));
+  const connected = distinct(shown.slice(0, CONNECTED_MAX))
+    .map((edge): Member => ({ name: edge.name, state: "up", note: holderNote(edge, status), link: edge.key }))
     .sort(byName);
   const [moreAbsent, more] = [edges.absent - absent.length, edges.connected - connected.length];
-  const rest =
-    connected.length === 0
-      ? `${grouped(more)} connected to other servers of this cluster`
-      : `and ${grouped(more)} more connected`;
   return {
     absent: {
       named: absent,
       rest: moreAbsent > 0 ? `and ${grouped(moreAbsent)} more missing or refused` : "",
     },
-    connected: { named: connected, rest: more > 0 ? rest : "" },
+    connected: { named: connected, rest: more > 0 ? `and ${grouped(more)} more connected` : "" },
   };
 }
 

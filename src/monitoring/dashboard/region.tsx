@@ -2,14 +2,15 @@
 
 import type { JSX } from "preact";
 import { namesServer } from "../../lib/region-name.ts";
-import { duration, timeOf } from "../api/format.ts";
+import { duration, namesText, timeOf } from "../api/format.ts";
 import type { LinkHealth } from "../api/links.ts";
 import { roleText } from "../api/regions.ts";
 import type { OwnRegion } from "../api/shapes/gatewayz.ts";
+import type { KnownServer } from "../api/shapes/statusz.ts";
 import type { Card } from "./cards.ts";
 import { hrefOf } from "./hooks.ts";
 import type { LiveSnapshot } from "./live.ts";
-import { membersOf, type NamedServers } from "./members.ts";
+import { boxesOf, holderNote, membersOf, type NamedServers, ownMembersOf } from "./members.ts";
 import { Name, StateIcon } from "./state.tsx";
 
 const OWN_LABEL = "Servers of this region";
@@ -17,7 +18,6 @@ const OWN_LABEL = "Servers of this region";
 export function Centre({ snapshot }: { snapshot: LiveSnapshot }): JSX.Element {
   const { varz, status, region, now } = snapshot;
   const { name = "", servers = [] } = status.regions[0] ?? {};
-  const noteOf = (server: string): string => (server === varz.server_name ? "this server" : "");
   return (
     <div class="centre">
       <span class="card-head kind">
@@ -27,7 +27,7 @@ export function Centre({ snapshot }: { snapshot: LiveSnapshot }): JSX.Element {
         <Name text={region?.name ?? (name || varz.cluster?.name || varz.server_name)} />
       </span>
       {region === undefined ? (
-        <MemberList label={OWN_LABEL} members={membersOf(servers, now, noteOf)} />
+        <MemberList label={OWN_LABEL} members={ownMembersOf(status, now)} />
       ) : (
         <Pair region={region} snapshot={snapshot} />
       )}
@@ -66,13 +66,24 @@ function iconOf({ role, link }: OwnRegion["servers"][number]): LinkHealth {
   return role === "active" ? "up" : role === "standby" ? "standby" : "connecting";
 }
 
-export function RegionServers({ card, now }: { card: Card; now: number }): JSX.Element {
-  const { name, servers = [], report } = card;
-  const roleOf = (server: string): string => {
-    if (report === undefined || !namesServer(server)) return "";
-    return server === report.active ? "active" : report.standbys > 0 ? "standby" : "";
+/** A region's servers, and the boxes that hold its connections. */
+export function RegionServers({ card, status, now }: LiveSnapshot & { card: Card }): JSX.Element {
+  const { name, kind, servers = [], report } = card;
+  const noteOf = (server: KnownServer): string => {
+    if (!namesServer(server.name)) return holderNote(server, status);
+    if (report === undefined) return "";
+    return server.name === report.active ? "active" : report.standbys > 0 ? "standby" : "";
   };
-  return <MemberList label={`Servers of ${name}`} members={membersOf(servers, now, roleOf)} />;
+  const holders = (["outbound", "inbound"] as const).flatMap((way) => {
+    const names = boxesOf(status).flatMap((box) => (box[way]?.includes(name) ? box.name : []));
+    return kind === "gateway" && names.length > 0 ? `${way} at ${namesText(names, 6)}` : [];
+  });
+  return (
+    <>
+      <MemberList label={`Servers of ${name}`} members={membersOf(servers, now, noteOf)} />
+      {holders.length > 0 && <bdi class="kind">{holders.join(" · ")}</bdi>}
+    </>
+  );
 }
 
 interface MemberListProps {

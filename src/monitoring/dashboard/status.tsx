@@ -9,7 +9,7 @@ import { accountsText, ageText, findingsText, isClusterKnown, unreportedRegions 
 import { Figure } from "./figure.tsx";
 import { hrefOf, useLive } from "./hooks.ts";
 import type { Live } from "./live.ts";
-import { incidentsOf, LOSSES_TITLE, lossFigure } from "./loss-texts.ts";
+import { incidentsOf, LOSSES_SCOPE, LOSSES_TITLE, lossFigure } from "./loss-texts.ts";
 import { Name, type ShownState, StateIcon } from "./state.tsx";
 
 export function Summary(): JSX.Element {
@@ -147,12 +147,12 @@ export function Losses(): JSX.Element | null {
   const { losses: all = [], now = "" } = findings ?? {};
   const losses = all.filter((loss) => !isBrief(loss));
   if (losses.length === 0) return null;
-  const { state, text, more } = lossFigure(losses);
+  const { state } = lossFigure(losses);
   const hidden = losses.length - LOSSES_MAX;
   return (
     <section class={`losses is-${state}`} aria-label="Losses">
       <dl>
-        <Figure name={LOSSES_TITLE} text={text} more={more} state={state} />
+        <Figure name={LOSSES_TITLE} scope={LOSSES_SCOPE} {...lossFigure(losses)} />
       </dl>
       <ul>
         {incidentsOf(losses, now)

@@ -1,10 +1,11 @@
 // The dashboards of a cluster of two gateway boxes, with a region of one nats-server and two edge servers.
-// The tests follow each other.
+// The tests of that cluster follow each other.
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { Browser, Page } from "playwright-core";
 import type { Member } from "../../lab/member.ts";
 import { gatewayz } from "../../lab/monitoring/gatewayz.ts";
+import { loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import {
   describeInBrowser,
@@ -15,7 +16,7 @@ import {
   tooWide,
   wireStyles,
 } from "../../lab/tools/browser.ts";
-import { describeWith } from "../../lab/topology/sides.ts";
+import { describeWith, useWorld } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { eventually } from "../../lab/wait.ts";
 
@@ -70,6 +71,29 @@ describeInBrowser("the dashboard", () => {
       await page.context().close();
     });
 
+    test("says which box holds each link, and which boxes each figure covers", async () => {
+      const boxes = world.members("east");
+      const inbounds = await Promise.all(boxes.map(async (box) => (await gatewayz(box)).inbound_gateways));
+      const dialed = boxes[inbounds.findIndex((each) => each?.["west"] !== undefined)]!;
+      for (const box of boxes) {
+        const page = await open(box);
+        await eventually(async () => {
+          await expectShown(page, ".card .member", `west1at ${dialed.name}`);
+          await expectShown(page, ".card .member", "shopat east1");
+          await expectShown(page, ".card", `outbound at east1, east2 · inbound at ${dialed.name}`);
+          await expectShown(page, ".centre .member.is-up", /^east1.*2 edges$/);
+          await expectShown(page, ".centre .member.is-up", /^east2.*0 edges$/);
+          const scopes = await page.locator(".tile .scope").allTextContents();
+          expect(scopes).toHaveLength(await page.locator(".tile").count());
+          await expectShown(page, ".tile", /^Edges connected.*all boxes$/);
+          await expectShown(page, ".tile", /^Clients.*this box$/);
+        });
+        await page.getByRole("tab", { name: "Clients" }).click();
+        await eventually(() => expectShown(page, "#content", `only this box, ${box.name}`));
+        await page.context().close();
+      }
+    });
+
     test("calls an edge without a server_name by its host", async () => {
       const page = await open(world.member("east"));
       await eventually(async () => {
@@ -104,6 +128,36 @@ describeInBrowser("the dashboard", () => {
       await page.getByRole("tab", { name: "Timeline" }).click();
       await eventually(() => expectShown(page, '.event[data-kind="closed"]', "127.0.0.1"));
       expect(await page.locator("#app").textContent()).not.toMatch(SERVER_ID);
+    });
+  });
+
+  describeWith("of a box whose neighbor cannot log in to a region", ["isthmus", "2.15"], () => {
+    const world = useWorld("all");
+    let browser: Browser;
+    afterAll(() => browser?.close());
+
+    test("gives a tick neither to that box nor to the region", async () => {
+      const [west, routes] = [loopback(), [loopback(), loopback()]];
+      const startBox = (name: string, listen: string, password: string) =>
+        world.run(name, "isthmus", {
+          cluster: { name: "east", listen, routes: routes.map((each) => `nats://${each}`) },
+          gateway: {
+            name: "east",
+            listen: loopback(),
+            gateways: [{ name: "west", urls: [`nats://gateway:${password}@${west}`] }],
+          },
+        });
+      const authorization = { user: "gateway", password: "right" };
+      await world.run("west-1", "2.15", { gateway: { name: "west", listen: west, authorization } });
+      const working = await startBox("gw-2", routes[1]!, "right");
+      await startBox("gw-1", routes[0]!, "wrong");
+      browser = await launchBrowser();
+      const { page } = await openPage(browser, `${working.monitorUrl}/ui/`);
+      await eventually(async () => {
+        await expectShown(page, ".centre .member.is-degraded", /^gw-1\d problem/);
+        await expectShown(page, ".centre .member.is-up", /^gw-2this box/);
+        await expectShown(page, ".card.is-degraded", /At gw-1: .*outbound at gw-2 ·/);
+      }, 60_000);
     });
   });
 });

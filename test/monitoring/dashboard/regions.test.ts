@@ -37,6 +37,27 @@ test.each([
   expect(cardsOf([link("west", "up")], { regions, problems: [] })[0]!.state).toBe(shown);
 });
 
+test("a region that works at this box is degraded if another box has a problem with it", () => {
+  const boxes = ["gw-1", "gw-2"].map((name) => ({ name, state: "up" }) as const);
+  const down = {
+    kind: "region down",
+    servers: ["gw-2"],
+    reason: "",
+    remedy: "",
+    accounts: [],
+    account_count: 0,
+  };
+  const problems = [
+    { ...down, region: "east", about: "west", reported: false },
+    { ...down, region: "south", about: "north", reported: true },
+  ];
+  const links = [link("north", "up"), link("west", "up")];
+  expect(cardsOf(links, { regions: [], problems, boxes })).toMatchObject([
+    { name: "north", state: "up" },
+    { name: "west", state: "degraded", why: "At gw-2: region down" },
+  ]);
+});
+
 test("an explanation has one sentence for a region", () => {
   const said = (...servers: Partial<ExplainedRegion>[]) => {
     const gateways = servers.map((server, i) => ({ name: `west/${i + 1}`, sends: false, ...server }));
