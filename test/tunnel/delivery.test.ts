@@ -105,18 +105,13 @@ test.each([
   expect([world.delivery.state, world.shown]).toEqual(["stopped", [problem]]);
 });
 
-test("a failover after a crash is listed for a minute, with the full length of its pause", () => {
+test("a failover after a crash is no problem, and is logged with the length of its pause", () => {
   const world = calm();
-  const left = world.session.serverName;
   world.cause("kill tunnel", 200_000);
-  world.watch(WANTED_MILLIS, EVENT);
-  expect(world.problems).toMatchObject([{ kind: "recent failover", hop: "remote tunnel", about: left }]);
+  expect(world.watch(WANTED_MILLIS, EVENT)).toEqual([]);
   expect(world.delivery.state).toBe("in time");
   const [, seconds] = /failed over to "\w+" after ([\d.]+) s/.exec(world.trace.tail(1, ["failed over to"]))!;
   expect(Number(seconds)).toBeWithin(0.1, 1);
-  expect(world.problems[0]!.reason).toContain(`paused for ${seconds} s`);
-  world.pass(55_000);
-  expect(world.shown).toEqual([]);
 });
 
 test("a failover names neither a healthy peer that has given up on us, nor the next one", () => {

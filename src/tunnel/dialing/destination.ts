@@ -51,15 +51,6 @@ const HOST_NAME = /^[\w.-]{1,253}$/;
  *  their handshake and then stall too, which suggests that large packets are being dropped. */
 export type SuspectedHop = "network" | "mtu" | "remote tunnel" | "remote server";
 
-/** Describes a failover away from a failed peer. Messages were held from `since` until `endedAt`. */
-export interface LastFailover {
-  readonly server: string;
-  readonly suspect: "remote tunnel" | "remote server";
-  readonly why: string;
-  readonly since: Millis;
-  readonly endedAt: Millis;
-}
-
 export interface DestinationContext extends TunnelContext {
   readonly connections: Iterable<{
     readonly ready: boolean;
@@ -88,7 +79,6 @@ export class Destination extends ResumableRemote<never> {
    *  and which hop was suspected if that server had gone silent. */
   lastArrivalAt: Millis | null = null;
   suspect: SuspectedHop | null = null;
-  lastFailover: LastFailover | null = null;
   /** The subjects that a local nats-server's consumers were delivering to when it closed its connection as
    *  stale, by server ID. That server's next connection removes the entry. */
   readonly staleDeliveries = new Map<string, ReadonlySet<string>>();

@@ -14,7 +14,6 @@ import type { FlowQueue } from "../../wan/queueing/flow-queue.ts";
 import { SILENCE_MILLIS, SUSPECT_MILLIS } from "../../wan/resumption/timeouts.ts";
 import { SILENT_MILLIS } from "../base/round-trips.ts";
 import type { Admitted } from "../connection.ts";
-import type { LastFailover } from "../dialing/destination.ts";
 import { canReplace, type Notice, noticeLine } from "../lines/extensions.ts";
 import { ConnectionHealth } from "../relay/interest-cache.ts";
 import type { Relay } from "../relay/relay.ts";
@@ -81,9 +80,6 @@ export class TunnelFailover {
   #mayBeStalled = false;
   /** Why the connection left the Connected state. */
   #cause = "";
-  /** The peer that the connection is leaving, if that peer failed without notice. It is kept for
-   *  monitoring. */
-  #failedPeer: Pick<LastFailover, "server" | "suspect"> | null = null;
   #search: PeerSearch | null = null;
   /** The search's dial failure at the time the connection was closed, kept for monitoring. */
   #finalFailure: DialFailure | null = null;
@@ -124,10 +120,7 @@ export class TunnelFailover {
     if (event === "Recovered") this.resumedAt = now;
     if (next === "Closed") this.#close(this.#lateText);
     else if (obstacle !== null) this.#close(`${CANNOT_FAIL_OVER}: ${obstacle}`);
-    else {
-      if (event === "Unreachable") this.#blamePeer();
-      this.#enter(next, now);
-    }
+    else this.#enter(next, now);
     if (now >= this.#unreachableAt) this.#stopConsumers();
   }
 
@@ -157,14 +150,6 @@ export class TunnelFailover {
     if (failovers.length >= FAILOVERS_MAX && now - failovers[0]! < FLAP_MILLIS)
       return `it has failed over ${FAILOVERS_MAX} times in ${FLAP_MILLIS / 1_000} s`;
     return this.relay.interest.gap;
-  }
-
-  /** Records which peer failed. This is done only for an unreachable peer, because a peer that ends the link
-   *  after a silence may be healthy and have given up on us. */
-  #blamePeer(): void {
-    const { peerTunnel, serverName, serverId } = this.session;
-    const suspect = peerTunnel === null || this.isServerAtFault ? "remote server" : "remote tunnel";
-    this.#failedPeer ??= { server: serverName || serverId, suspect };
   }
 
   /** Enters a state, and performs its entry actions. */
@@ -197,14 +182,6 @@ export class TunnelFailover {
     const { destination } = this.connection;
     const failoverCause = before === "Settling" ? this.#cause : null;
     if (!isHeld) destination.recovered(session, failoverCause, this.faultSince, now);
-    if (this.#failedPeer !== null)
-      destination.lastFailover = {
-        ...this.#failedPeer,
-        why: this.#cause,
-        since: this.faultSince,
-        endedAt: now,
-      };
-    this.#failedPeer = null;
     this.heldSince = isHeld ? now : NEVER;
     const noticedMillis = this.state === "Suspect" ? SUSPECT_MILLIS : 0;
     this.faultSince = isHeld ? Math.min(now - noticedMillis, this.relay.toAcceptor.unansweredSince) : NEVER;

@@ -39,11 +39,10 @@ async function expectStates(tunnel: Member, states: string): Promise<Supercluste
   return view;
 }
 
-/** If a connection happened to end at a tunnel that was killed, its failover is shown for a minute. */
 async function expectWhole(tunnel: Member): Promise<Superclusterz> {
   const view = await superClusterAt(tunnel);
   expect(statesOf(view)).toBe(WHOLE);
-  expect(view.problems.filter(({ kind }) => kind !== "recent failover")).toEqual([]);
+  expect(view.problems).toEqual([]);
   return view;
 }
 

@@ -6,7 +6,7 @@ import { type Millis, NEVER } from "../../../lib/clock.ts";
 import { printableName } from "../../../lib/printable.ts";
 import { type RoundTrips, SILENT_MILLIS, WINDOW_MILLIS } from "../../../tunnel/base/round-trips.ts";
 import type { AdmittedOutbound } from "../../../tunnel/connection.ts";
-import type { LastFailover, SuspectedHop } from "../../../tunnel/dialing/destination.ts";
+import type { SuspectedHop } from "../../../tunnel/dialing/destination.ts";
 import { isBehindProxy, suspectOf } from "../../../tunnel/failover/diagnosis.ts";
 import type { Tunnel } from "../../../tunnel/tunnel.ts";
 import { LATE_MILLIS } from "../../../wan/queueing/overdue.ts";
@@ -65,21 +65,11 @@ export function justUnfrozen(
   return freeze !== null && now - freeze.endedAt < SILENT_MILLIS ? freezeFault(freeze) : null;
 }
 
-/** Returns the fault for a freeze that has ended. Like failoverFault(), it sets no `since`, because an
- *  operator would mistake the entry's age for the fault's duration. */
+/** Returns the fault for a freeze that has ended. It sets no `since`, because an operator would mistake the
+ *  entry's age for the fault's duration. */
 export function freezeFault({ millis }: { millis: Millis }): DeliveryFault {
   const reason = `this tunnel did not run for ${secondsText(millis)}, and forwarded no messages in that time`;
   return { state: "late", hop: "local tunnel", kind: "tunnel was frozen", reason };
-}
-
-export function failoverFault(
-  region: string,
-  { server, suspect, why, since, endedAt }: LastFailover,
-): DeliveryFault {
-  const about = printableName(server);
-  const pause = `messages to ${region} paused for ${secondsText(endedAt - since)}`;
-  const reason = `${pause}, until their connection failed over from ${about}: ${why}`;
-  return { state: "late", hop: suspect, kind: "recent failover", about, reason };
 }
 
 // ---- the local nats-server ----

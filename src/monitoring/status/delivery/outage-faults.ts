@@ -16,7 +16,7 @@ export interface DeliveryFault extends Pick<Problem, "about" | "reason" | "code"
     | `${"region" | "cluster" | "local server"} down`
     | `${"server" | "tunnel"} ${"not responding" | "overloaded"}`
     | ("no progress" | "slow round trip" | "heavy packet loss" | "link too slow" | "backlog full")
-    | ("tunnel was frozen" | "recent failover");
+    | "tunnel was frozen";
   readonly state: "late" | "stopped";
   /** Absent if the evidence fits more than one hop. */
   readonly hop?: Hop;

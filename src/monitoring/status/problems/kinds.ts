@@ -38,7 +38,6 @@ export const REMEDIES = {
     "check its CPU limit and the load of its host; if it has a whole core, spread the traffic over more servers",
   "tunnel was frozen":
     "check if its host was paused, swapping or short of CPU; this entry clears after a minute",
-  "recent failover": "check that server, its tunnel and their host; this entry clears after a minute",
   "no failover":
     "raise gateway.budget.memory if it is named above, and restart this tunnel; fewer remote subscriptions may also help",
   "old remote server": "upgrade the nats-servers of that region to 2.9 or later",

@@ -10,7 +10,7 @@ import type { TunnelCore } from "../../../server/tunnel-core.ts";
 import { outageAt, recentRefusal, socketsTo } from "../../../tunnel/dialing/outages.ts";
 import { namesText } from "../../api/format.ts";
 import { assessmentsOf } from "../delivery/delivery.ts";
-import { failoverFault, freezeFault } from "../delivery/delivery-faults.ts";
+import { freezeFault } from "../delivery/delivery-faults.ts";
 import { faultOfCluster } from "../delivery/outage-faults.ts";
 import { outageText } from "../remote-state.ts";
 import type { Found } from "./kinds.ts";
@@ -49,9 +49,6 @@ function deliveryFaults(core: TunnelCore): Iterable<Found> {
     faultOfCluster(tunnel),
     ...assessmentsOf(core).map(({ fault }) => fault),
     freeze !== null && core.now() - freeze.endedAt < RECENT_MILLIS ? freezeFault(freeze) : null,
-    ...Array.from(tunnel.regions.values(), ({ name, lastFailover: last }) =>
-      last !== null && core.now() - last.endedAt < RECENT_MILLIS ? failoverFault(name, last) : null,
-    ),
   ];
   const found = new Map<string, Found>();
   for (const { state: _, since, ...fault } of faults.filter((each) => each !== null)) {

@@ -15,6 +15,8 @@ export interface DeliveryCase {
   readonly layout?: SuperClusterLayout;
   /** No message is published, unless the fault does so. */
   readonly isIdle?: true;
+  /** The connection moves to another remote server, which ends the problem. */
+  readonly failsOver?: true;
   /** May return a repair, which runs before the servers are stopped. */
   cause(scenario: DeliveryScenario): unknown;
 }
@@ -130,12 +132,13 @@ export const DELIVERY_CASES: readonly DeliveryCase[] = [
   {
     title: "one of two remote tunnels is frozen",
     hop: "remote tunnel",
+    failsOver: true,
     layout: TWO,
     cause: async (e) => freeze((await e.far()).tunnel),
   },
   {
     title: "one of two remote tunnels is killed",
-    hop: "remote tunnel",
+    hop: null,
     layout: TWO,
     cause: async (e) => (await e.far()).tunnel.kill(),
   },
@@ -169,6 +172,7 @@ export const DELIVERY_CASES: readonly DeliveryCase[] = [
   {
     title: "one of two remote servers is frozen",
     hop: "remote server",
+    failsOver: true,
     layout: TWO,
     cause: async (e) => freeze((await e.far()).server),
   },

@@ -30,7 +30,7 @@ function failed({ title }: DeliveryCase): (error: Error) => false {
   };
 }
 
-async function tried({ title, hop, layout, isIdle, cause }: DeliveryCase): Promise<boolean> {
+async function tried({ title, hop, layout, isIdle, failsOver, cause }: DeliveryCase): Promise<boolean> {
   await using scenario = await DeliveryScenario.up(layout);
   if (!isIdle) scenario.publish(10_000);
   const startedAt = performance.now();
@@ -52,10 +52,11 @@ async function tried({ title, hop, layout, isIdle, cause }: DeliveryCase): Promi
   const first = changes.findIndex(({ hops }) => hops !== "");
   const shown = first < 0 ? [] : changes.slice(first);
   const atWanted = shown.findLast(({ millis }) => millis <= WANTED_MILLIS);
+  const lasting = failsOver && shown.at(-1)?.kinds === "in time " ? shown.slice(0, -1) : shown;
   const isRight =
     hop === null
       ? first < 0
-      : atWanted?.hops.includes(hop) === true && shown.every(({ hops }) => hops !== "");
+      : atWanted?.hops.includes(hop) === true && lasting.every(({ hops }) => hops !== "");
   console.log(` ${isRight ? styleText("green", "✓") : styleText("red", "✗")} ${title}: ${hop ?? "no harm"}`);
   for (const { millis, text } of changes)
     console.log(`   ${(millis / 1_000).toFixed(1).padStart(5)} s  ${text}`);
