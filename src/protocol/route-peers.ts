@@ -36,6 +36,9 @@ export interface PeerEntry {
   readonly address: string;
 }
 
+/** `name` is "" for a server without a `server_name`. */
+export type RoutedServer = readonly [id: string, name: string];
+
 export interface PeerChanges {
   readonly joined: readonly PeerEntry[];
   /** Connections that have ended, and for how long their peers have been silent. */
@@ -43,6 +46,8 @@ export interface PeerChanges {
   /** Names that were given to `isthmus dismiss`. */
   readonly dismissed: readonly string[];
   readonly links: LinksReport | null;
+  /** The first servers to which the sender has a route. Each list replaces the previous one. */
+  readonly routes: readonly RoutedServer[] | null;
 }
 
 /** Returns at least one line. Departures come first, because a resumed link keeps its number. */
@@ -53,21 +58,25 @@ export function peersLines(serverId: string, changes: Partial<PeerChanges>): str
       [field]: all.slice(line * LINE_ENTRIES_MAX, (line + 1) * LINE_ENTRIES_MAX),
     }));
   });
-  const { links } = changes;
+  const { links, routes } = changes;
   if (links != null) lines.push({ links: { ...links, up: links.up.slice(0, LINKS_MAX) } });
+  if (routes != null) lines.push({ routes: routes.slice(0, LINE_ENTRIES_MAX) });
   const lineOf = (part: object): string => `INFO ${jsonOf({ server_id: serverId, [PEERS_FIELD]: part })}\r\n`;
   return (lines.length === 0 ? [{}] : lines).map(lineOf).join("");
 }
 
 /** Never fails: a field of the wrong type counts as empty. */
 export function readPeerChanges(value: unknown): PeerChanges {
-  const { joined, left, dismissed, links } = Object(value);
+  const { joined, left, dismissed, links, routes } = Object(value);
   const entries = (list: unknown): readonly unknown[] => listOf(list).slice(0, LINE_ENTRIES_MAX);
   return {
     joined: entries(joined).map(readPeerEntry),
     left: entries(left).map((each) => [countOf(listOf(each)[0]), countOf(listOf(each)[1])]),
     dismissed: entries(dismissed).map(peerText),
     links: readLinks(links),
+    routes: Array.isArray(routes)
+      ? entries(routes).map((each) => [peerText(listOf(each)[0]), peerText(listOf(each)[1])])
+      : null,
   };
 }
 

@@ -6,11 +6,12 @@ import type { Millis } from "../../lib/clock.ts";
 import { hash6 } from "../../lib/digest.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { Report } from "../../protocol/report.ts";
-import { type LinksReport, peersLines } from "../../protocol/route-peers.ts";
+import { type LinksReport, peersLines, peerText } from "../../protocol/route-peers.ts";
 import type { GatewayState } from "../peers/reached-regions.ts";
 import { dialedGateways } from "../peers/region-states.ts";
 import type { Routes } from "../peers/routes.ts";
 import type { RouteSession } from "../route/session.ts";
+import { ownNameOf } from "./server-state.ts";
 
 /** Stands for this cluster where a region is expected. No region has this name. */
 export const OWN_CLUSTER = "";
@@ -62,7 +63,10 @@ export class ClusterLinks {
     const routes = this.core.routes.servers.filter(({ peer }) => peer.isIsthmus);
     if (routes.length === 0) return;
     const links = { up: [...this.#own.keys()].sort(), leaving: this.#leaving > 0 };
-    const line = peersLines(this.core.options.client.serverId, { links });
+    const servers = this.core.routes.servers.map(
+      ({ peer }) => [peerText(peer.serverId), ownNameOf(peer)] as const,
+    );
+    const line = peersLines(this.core.options.client.serverId, { links, routes: servers });
     for (const route of routes) {
       if (this.#sent.get(route) !== line) route.egress.text(line);
       this.#sent.set(route, line);

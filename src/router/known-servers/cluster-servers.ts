@@ -1,11 +1,12 @@
 // Tracks the other servers of our own cluster: those that have had a route to this server, those that another
-// server has introduced, and those that `cluster.routes` lists.
+// server has introduced or has a route to, and those that `cluster.routes` lists.
 
 import type { LinkFault } from "../../connection/session/close.ts";
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { IMPLICIT_ROUTE_MAX } from "../../lib/limits.ts";
 import { authority } from "../../lib/system-error.ts";
 import type { RouteInfo } from "../../protocol/route-documents.ts";
+import { peerText, type RoutedServer } from "../../protocol/route-peers.ts";
 import type { GatewayState } from "../peers/reached-regions.ts";
 import type { Routes } from "../peers/routes.ts";
 import { RouteRemote } from "../route/remotes.ts";
@@ -33,11 +34,13 @@ interface Entry {
 export interface ClusterServer extends ServerState {
   /** The `host:port` that it advertises, if we have never reached it and know no other. */
   readonly advertised?: string;
+  /** The `host:port` that we advertise, if it is up to that server to dial us. */
+  readonly awaitedAt?: string;
   readonly isLeaving?: boolean;
 }
 
 interface Cluster {
-  readonly routes: Pick<Routes, "remotes" | "options" | "isConnected">;
+  readonly routes: Pick<Routes, "remotes" | "options" | "isConnected" | "servers">;
   readonly gateways: GatewayState | null;
   readonly startedAt: Millis;
 }
@@ -46,6 +49,9 @@ export class ClusterServers {
   #entries: Entry[] = [];
   /** The configured routes whose servers were dismissed, until they connect again. */
   readonly #dismissed = new WeakSet<RouteRemote>();
+  /** The servers to which each other box has a route, and by id those of them that are unknown here. */
+  readonly #routed = new WeakMap<RouteSession, readonly RoutedServer[]>();
+  #awaited = new Map<string, { readonly name: string; readonly since: Millis }>();
 
   constructor(private readonly core: Cluster) {}
 
@@ -88,6 +94,26 @@ export class ClusterServers {
     const since = closing === "Stale Connection" ? lastActivity : now;
     const entry = this.#entries.find(({ id }) => id === peer.serverId);
     if (entry?.since === null) Object.assign(entry, { since, closed: { reason: closing, why: lastError } });
+  }
+
+  routesReceived(route: RouteSession, servers: readonly RoutedServer[]): void {
+    this.#routed.set(route, servers);
+  }
+
+  /** A server that joins is introduced to the others, but they are not introduced to it. So if they cannot
+   *  dial it, it learns of them only from the routes of another box. */
+  tick(now: Millis): void {
+    this.update();
+    const { servers, options } = this.core.routes;
+    const ids = new Set(["", options?.identity.serverId, ...this.#entries.map(({ id }) => id)].map(peerText));
+    const unknown = servers
+      .flatMap((route) => this.#routed.get(route) ?? [])
+      .filter(
+        ([id, name]) => !ids.has(id) && !this.#entries.some((entry) => name !== "" && entry.name === name),
+      );
+    this.#awaited = new Map(
+      unknown.map(([id, name]) => [id, this.#awaited.get(id) ?? { name: name || id, since: now }]),
+    );
   }
 
   /** Matches the configured routes with their servers, and forgets the servers that were removed on purpose:
@@ -137,9 +163,19 @@ export class ClusterServers {
       const isAdded = remote.serverId === "" && since - this.core.startedAt > START_MILLIS;
       return { name: host, host, state: absence(now - since, isAdded), since, fault: faultOf(remote) };
     });
+    // A configured route that fails may lead to an awaited server, and says more about the cause.
+    if (unknown.length === 0) return [...known, ...this.#overdue(now)];
     // A wrong URL of our own host costs no messages, so it comes last.
     const ownHost = hostIn(this.core.gateways?.options.identity.url ?? "");
     return [...known, ...unknown.sort((a, b) => Number(a.host === ownHost) - Number(b.host === ownHost))];
+  }
+
+  #overdue(now: Millis): ClusterServer[] {
+    const overdue = [...this.#awaited.values()].filter(({ since }) => now - since >= ABSENT_MILLIS);
+    const identity = this.core.routes.options?.identity;
+    if (identity === undefined) return [];
+    const awaitedAt = authority(identity.host, identity.port);
+    return overdue.map(({ name, since }) => ({ name, host: name, state: "missing", since, awaitedAt }));
   }
 
   /** Since when a server has been absent that may still be running; NEVER if there is none. */

@@ -132,6 +132,7 @@ export class KnownServers {
   changesReceived(route: RouteSession, changes: PeerChanges, now: Millis): void {
     this.peers.received(route, changes, now);
     if (changes.links !== null && route.peer.isIsthmus) this.links.received(route, changes.links);
+    if (changes.routes !== null && route.peer.isIsthmus) this.cluster.routesReceived(route, changes.routes);
     for (const name of changes.dismissed) this.#dismissHere(name);
   }
 
@@ -139,7 +140,7 @@ export class KnownServers {
     if (now < this.#updatesAt) return;
     this.#updatesAt = now + UPDATE_MILLIS;
     const isComplete = this.peers.isComplete(now);
-    this.cluster.update();
+    this.cluster.tick(now);
     for (const [region, { at }] of this.#refusals)
       if (now - at >= REFUSAL_MILLIS) this.#refusals.delete(region);
     this.#updateInbounds(now);

@@ -315,7 +315,12 @@ describe("bad input", () => {
   test("a malformed list from another box changes nothing", () => {
     const box = new Box();
     const route = box.join(new Box("gw-2"));
-    for (const list of [null, 7, { joined: [null, 7, { name: {} }], left: [null, [{}]], dismissed: [null] }])
+    for (const list of [
+      null,
+      7,
+      { joined: [null, 7, { name: {} }], left: [null, [{}]], dismissed: [null] },
+      { routes: [null, 7, [{}]] },
+    ])
       route.send(`INFO ${JSON.stringify({ server_id: "Ngw-2", isthmus_peers: list })}`);
     box.pass(60);
     expect([route.ended, box.problems]).toEqual([null, []]);

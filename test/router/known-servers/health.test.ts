@@ -141,6 +141,21 @@ describe("a route", () => {
     expect(box.problems).toEqual([]);
   });
 
+  test("that only the other server can open is reported, with the address that it must dial", () => {
+    const [box, seed] = [new Box("gw-3", ALONE), new Box("gw-1", ALONE)];
+    const far = seed.route("gw-2");
+    box.join(seed);
+    box.pass(30);
+    expect([box.problems, box.status.notices]).toEqual([[], undefined]);
+    box.pass(20);
+    const [reason, remedy] = ["gw-3:6222", "cluster.advertise"].map((text) => expect.stringContaining(text));
+    expect(box.status.problems).toMatchObject([{ about: "gw-2", reason, remedy }]);
+    seed.core.knownServers.cluster.leaving(far.session.peer.serverId);
+    far.disconnect();
+    box.pass(3);
+    expect(box.problems).toEqual([]);
+  });
+
   test.each([
     ["Dial Failed", "dial tcp gw-2:6222: connect: connection refused", /correct the address.*dismiss/],
     ["Dial Failed", "dial tcp gw-2:6222: i/o timeout", /firewalls.*dismiss/],

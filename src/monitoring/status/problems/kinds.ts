@@ -46,7 +46,7 @@ export const REMEDIES = {
   "server missing":
     "check that it and any tunnel beside it are up, and run isthmus status on that host; if it was removed for good, run isthmus dismiss",
   "server cut off":
-    "read its log, check its certificate and the firewalls from its host to this gateway port, and list this region in its gateways",
+    "read its log; check its certificate, the firewalls to this gateway port and gateway.advertise here, and list this region in its gateways",
   "edge missing":
     "check it and its network; if it was removed, run isthmus dismiss; if edges come and go, set leafnodes.report_missing: false",
   "link unstable": "read the logs at both ends of the link, and check the network between them",
@@ -197,10 +197,12 @@ export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /^(?!TLS|Authentication).*which advertises/,
-    "correct cluster.advertise on that server, or open that address in the firewalls; if the server is gone, run isthmus dismiss",
+    "correct that address in cluster.advertise, or open it in the firewalls; if the server is gone, run isthmus dismiss",
   ],
   [/^Account Mismatch/, "give the remote a login of its own account, or correct the name of the account"],
-  [/^(Wrong Gateway|Incorrect Port)/, "the URL leads to another server or another kind of port: correct it"],
+  [/^Wrong Gateway/, "the URL leads to a region of another name: correct the name or the URL"],
+  [/^Incorrect Port/, "the URL leads to another kind of port: correct it"],
+  [/^: .* does not connect to this server, so/, REMEDIES["server cut off"]],
   [
     /^(Authentication (Failure|Expired)|Credentials Revoked)/,
     "one side refuses the login: correct the user, password or credentials on the side that dials, or allow them on the other",

@@ -127,8 +127,9 @@ function* gatewaysDown(core: Core): Iterable<Found> {
   const stalled = [...noProgress(core)].map(({ about = "" }) => regionOf(about));
   const missing = [...regions].filter(([name, { state }]) => state !== "up" && !stalled.includes(name));
   const unlisted = missing.filter(([, { configured }]) => !configured);
-  for (const [about, { configured, gateways }] of missing) {
-    if (!configured && about !== unlisted[0]![0]) continue;
+  // A region is unlisted if its entry has a wrong name, so the listed regions come first.
+  const listed = missing.filter(([, { configured }]) => configured);
+  for (const [about, { configured, gateways }] of [...listed, ...unlisted.slice(0, 1)]) {
     const remote = down.find(({ name }) => regionOf(name) === about);
     if (remote === undefined && core.knownServers.isUnseen(about)) continue;
     const silence = `${about} does not connect to this server, so its messages do not arrive`;

@@ -41,15 +41,16 @@ export function* clusterServers(core: Core): Iterable<Found> {
   const absent = core.knownServers.cluster.states(core.now()).filter(({ state }) => state !== "up");
   const unseen = absent.length === 0 ? [] : core.knownServers.unseen();
   for (const server of absent) {
-    const { state, fault, advertised, isLeaving } = server;
+    const { state, fault, advertised, awaitedAt, isLeaving } = server;
     const peer = `${serversText([server])} of this cluster${advertised ? `, which advertises ${advertised}` : ""}`;
+    const silence = awaitedAt ? `: it does not connect to this server, which advertises ${awaitedAt}` : "";
     const isCause = unseen.length > 0 && !isLeaving;
     const effect = isCause ? `; so no messages arrive from ${namesText(unseen)}` : "";
     yield {
       kind: isCause ? "server cut off" : state === "missing" ? "server missing" : "server down",
       hop: "routes",
       ...factsOf(core, [server], ""),
-      reason: (fault ? outageText(peer, fault) : `not connected to ${peer}`) + effect,
+      reason: (fault ? outageText(peer, fault) : `not connected to ${peer}${silence}`) + effect,
       ...(fault && { code: fault.reason }),
     };
   }
