@@ -12,6 +12,10 @@ import { ABSENT_MILLIS, type ServerState } from "./server-state.ts";
 /** Maximum size of `saved` as JSON. It holds about 10,000 edge servers. */
 const SAVED_BYTES_MAX = 768 * 1024;
 
+/** An edge server is expected for good only after it has stayed connected for this long. Any other is
+ *  forgotten this long after it has left, so a name that a tenant invents in passing leaves no problem. */
+const PROBATION_MILLIS: Millis = 600_000;
+
 interface Entry {
   readonly account: string;
   readonly name: string;
@@ -32,13 +36,15 @@ export interface EdgeServer extends ServerState {
   readonly account: string;
 }
 
-type SavedEdge = readonly [account: string, name: string, host: string];
+type SavedEdge = readonly [account: string, name: string, host: string, isOnProbation?: true];
 
 export class EdgeServers {
   readonly #entries = new Map<string, Entry>();
   /** The entries that have left. */
   readonly #absent = new Set<Entry>();
-  /** Their hosts, as of the first failed handshake in this second. */
+  /** The entries on probation, with the time at which each last arrived. */
+  readonly #probation = new Map<Entry, Millis>();
+  /** The hosts of the absent entries, as of the first failed handshake in this second. */
   #absentHosts: Set<string> | null = null;
   /** The number of connections of each connected server. Servers without a name may share an entry. */
   readonly #servers = new Map<string, number>();
@@ -53,6 +59,7 @@ export class EdgeServers {
     if (joined.length + left.length === 0) return;
     for (const peer of joined) {
       const entry = this.#count(peer, 1, now);
+      if (entry.since !== null && this.#probation.has(entry)) this.#probation.set(entry, now);
       entry.host = peer.address;
       entry.since = null;
       this.#absent.delete(entry);
@@ -94,6 +101,7 @@ export class EdgeServers {
       since: null,
     };
     const entry = this.#entries.getOrInsert(keyOf(added), added);
+    if (entry === added) this.#probation.set(entry, now);
     entry.connections += change;
     return entry;
   }
@@ -132,9 +140,15 @@ export class EdgeServers {
     this.#refused.add(login, now);
   }
 
-  /** Call it every second. It forgets the failed logins that have stopped, or whose server has logged in. */
-  reviewRefused(now: Millis): void {
+  /** Call it every second. It ends probations, and forgets the failed logins that have stopped, or whose
+   *  server has logged in. */
+  review(now: Millis): void {
     this.#absentHosts = null;
+    for (const [entry, arrivedAt] of this.#probation) {
+      if (now - (entry.since ?? arrivedAt) < PROBATION_MILLIS) continue;
+      if (entry.since === null) this.#probation.delete(entry);
+      else this.#forget([entry]);
+    }
     if (this.#refused.isEmpty) return;
     this.#refused.expire(now);
     this.#refused.forget(
@@ -191,6 +205,7 @@ export class EdgeServers {
     for (const entry of gone) {
       this.#entries.delete(keyOf(entry));
       this.#absent.delete(entry);
+      this.#probation.delete(entry);
     }
   }
 
@@ -198,10 +213,12 @@ export class EdgeServers {
   get saved(): SavedEdge[] {
     const rows: SavedEdge[] = [];
     let bytes = 0;
-    for (const { account, name, host } of inTurn([...this.#entries.values()])) {
-      bytes += Buffer.byteLength(JSON.stringify([account, name, host])) + 1;
+    for (const entry of inTurn([...this.#entries.values()])) {
+      const { account, name, host } = entry;
+      const row: SavedEdge = this.#probation.has(entry) ? [account, name, host, true] : [account, name, host];
+      bytes += Buffer.byteLength(JSON.stringify(row)) + 1;
       if (bytes > SAVED_BYTES_MAX) break;
-      rows.push([account, name, host]);
+      rows.push(row);
     }
     return rows;
   }
@@ -224,6 +241,7 @@ export class EdgeServers {
       if (host === "" || this.#entries.has(keyOf(entry))) continue;
       this.#entries.set(keyOf(entry), entry);
       this.#absent.add(entry);
+      if (listOf(row)[3] === true) this.#probation.set(entry, now);
     }
   }
 }

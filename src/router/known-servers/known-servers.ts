@@ -162,7 +162,7 @@ export class KnownServers {
         ({ account }) => account !== null && removed.getOrInsertComputed(account, isRemoved),
       );
     }
-    edges.reviewRefused(now);
+    edges.review(now);
     // An edge server that has left may now be connected to a server that does not tell us.
     if (!isComplete || !this.reportsEdges) edges.forgetAbsent(() => true);
   }

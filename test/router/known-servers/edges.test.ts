@@ -256,6 +256,24 @@ describe("bad input", () => {
     expect([box.problems, box.status.notices]).toEqual([[MISSING], undefined]);
   });
 
+  test.each([false, true])(
+    "names that are invented in passing leave no problem (restart: %p)",
+    (restarts) => {
+      const first = new Box();
+      const real = first.edge("edge-1");
+      for (let i = 0; i < 11; i++) {
+        visit(first, first.edge("again"), first.edge(`invented-${i}`));
+        first.pass(58);
+      }
+      visit(first, real);
+      first.pass(1);
+      const box = restarts ? new Box() : first;
+      if (restarts) box.core.knownServers.edges.restore(first.core.knownServers.edges.saved, box.now);
+      box.pass(610);
+      expect([box.problems, box.core.knownServers.edges.saved.length]).toEqual([[MISSING], 1]);
+    },
+  );
+
   test("a thousand missing edge servers are reported in one line, which also names another tenant's", () => {
     const box = new Box();
     visit(box, ...Array.from({ length: 1_000 }, (_, i) => box.edge(`shop-${i}`)));
