@@ -142,7 +142,7 @@ export class LinkWatch {
     };
     if (disconnectedAt !== NEVER) return broken ?? { reason: "Read Error", why: "" };
     if (lastBreak !== null && lastBreak.at >= this.#checkedAt) health.down(broken!, lastBreak.at);
-    return this.#isOverdue(session, watched, now) || progress.isStuck ? NO_ANSWER : null;
+    return this.#isOverdue(session, watched, now) || progress.stalledSince !== NEVER ? NO_ANSWER : null;
   }
 
   /** Sends a PING if one is due, and returns whether an earlier one should have been answered by now. Any

@@ -58,11 +58,6 @@ export class LinkProgress {
   /** The number of further checks that must find progress before an inherited stall can end. */
   #probationChecks = 0;
 
-  /** Whether the latest check found that nothing was acknowledged. */
-  get isStuck(): boolean {
-    return this.#stuckChecks > 0;
-  }
-
   /** Must be called once per second while there is a connection. `isStuck` means that bytes are in flight and
    *  none were acknowledged since the last call. `hasAnswered` means that the peer has answered one of this
    *  session's PINGs. */

@@ -105,10 +105,11 @@ describe("a route", () => {
     expect(box.problems).toEqual([]);
   });
 
-  test("that is silent for 2 s in every 6 s is unstable", () => {
+  test("that is silent for 2 s in every 6 s is unstable, even if a stranger claims its name", () => {
     const box = new Box("gw-1", ALONE);
     const route = box.route("gw-2");
     for (let round = 0; round < 10; round++) {
+      box.edge("gw-2", "10.6.6.6", { user: "stranger" });
       box.pass(4);
       route.answersPings = false;
       box.pass(2);

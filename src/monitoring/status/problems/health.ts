@@ -20,14 +20,19 @@ const HOPS = {
 /** The kinds that an unstable link causes again and again, for a moment each time. */
 const MOMENTARY_KINDS = /^(region|server|account|cluster|local server) down$/;
 
+/** The kinds that say better why a link keeps falling silent. */
+const CAUSING_KINDS = /^(no progress|(heavy )?packet loss|slow round trip|link too slow)$/;
+
+/** An edge server chooses its own name, but cannot pose as another link, because it has an account. */
+const keyOf = ({ account, about }: Pick<Found, "account" | "about">): string => `${account}\n${about}`;
+
 /** Lists the unstable links before the other problems, and removes the outages that they explain. All edge
  *  servers share one entry, and so do unlisted regions, because a peer can invent any number of them. */
 export function withUnstableLinks(core: AnyCore, others: readonly Found[]): Found[] {
   const now = core.now();
-  // Another problem of the same link, such as packet loss, says better why it keeps falling silent.
+  const causes = new Set(others.flatMap((each) => (CAUSING_KINDS.test(each.kind) ? keyOf(each) : [])));
   const hasCause = ({ name, health }: MeasuredLink): boolean =>
-    health.fault?.reason === "Stale Connection" &&
-    others.some(({ kind, about }) => about === name.about && !MOMENTARY_KINDS.test(kind));
+    health.fault?.reason === "Stale Connection" && causes.has(keyOf(name));
   const links = core.linkWatch.unstable(now).filter((link) => !hasCause(link));
   const groups = Map.groupBy(links, ({ name: { kind, owner, account, about } }) =>
     kind === "edge" || owner === "*" ? kind : `${kind}\n${account ?? about}`,
