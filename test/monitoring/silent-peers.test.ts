@@ -44,7 +44,6 @@ test("an accepted leaf node without progress is a problem only if it is heard fr
   const circumstances = {
     isAtStandby: false,
     isAboutActive: false,
-    isFirstAttempt: false,
     lastedMillis: null,
   };
   expect(kindsAt(server).map((kind) => [kind, severityOf(kind, circumstances) === "critical"])).toEqual([

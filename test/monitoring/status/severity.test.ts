@@ -4,9 +4,9 @@ import { expect, test } from "bun:test";
 import { severityOf } from "../../../src/monitoring/status/problems/severity.ts";
 
 /** Returns the severity when a finding is new, and after two checks have found it. */
-function severitiesOf(kind: string, isFirstAttempt = false) {
+function severitiesOf(kind: string, code = "", isAtStandby = false) {
   return [null, 5_000].map((lastedMillis) =>
-    severityOf(kind, { isAtStandby: false, isAboutActive: false, isFirstAttempt, lastedMillis }),
+    severityOf(kind, { isAtStandby, isAboutActive: false, code, lastedMillis }),
   );
 }
 
@@ -16,5 +16,11 @@ test("equal JetStream domains are a problem only once two checks have found them
 
 test("a region is down at once after a failure, and during the first dial only if that lasts", () => {
   expect(severitiesOf("region down")).toEqual(["critical", "critical"]);
-  expect(severitiesOf("region down", true)).toEqual(["notice", "critical"]);
+  expect(severitiesOf("region down", "Not Connected Yet")).toEqual(["notice", "critical"]);
+});
+
+test("a standby gets the time of a rollout to connect, unless its path is broken", () => {
+  expect(severitiesOf("region down", "Dial Failed", true)).toEqual(["notice", "notice"]);
+  for (const code of ["Slow Consumer (Write Deadline)", "Stale Connection", "TLS Handshake Failure"])
+    expect(severitiesOf("region down", code, true)).toEqual(["warning", "warning"]);
 });

@@ -158,7 +158,7 @@ function merged(
       isAtStandby: all.every(({ author }) => isCovered(author, reports, code)),
       isAboutActive: about !== "" && active.has(about),
       isOfPair: namesServer(all[0]!.author.gateway),
-      isFirstAttempt: code === NEVER_TRIED,
+      code,
       lastedMillis: lasted(keyOfEntry(entry)),
     });
     return { ...entry, critical: severity === "critical", severity };

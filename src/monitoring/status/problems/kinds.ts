@@ -201,10 +201,11 @@ export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
   ],
   [/^Account Mismatch/, "give the remote a login of its own account, or correct the name of the account"],
   [/^Wrong Gateway/, "the URL leads to a region of another name: correct the name or the URL"],
+  [/^Slow Consumer \(Write Deadline/, REMEDIES["no progress"]],
   [/^Incorrect Port/, "the URL leads to another kind of port: correct it"],
   [/^: .* does not connect to this server, so/, REMEDIES["server cut off"]],
   [
-    /^(Authentication (Failure|Expired)|Credentials Revoked)/,
+    /^(Authentication (Failure|Expired)|Credentials Revoked|: Authorization Violation)/,
     "one side refuses the login: correct the user, password or credentials on the side that dials, or allow them on the other",
   ],
   [

@@ -36,7 +36,7 @@ export class ProblemLog {
         isAtStandby,
         isOfPair: this.isOfPair,
         isAboutActive: false,
-        isFirstAttempt: false,
+        code: value.code,
         lastedMillis: now - since,
       });
       const title = severity === "notice" ? "Notice" : "Problem";

@@ -3,6 +3,7 @@
 // own tables, so the sender cannot influence it.
 
 import type { Millis } from "../../../lib/clock.ts";
+import { NEVER_TRIED } from "../../api/links.ts";
 import type { Found } from "./kinds.ts";
 
 /** The severities, worst first. A problem is "critical" if it stops messages from crossing, and a "warning"
@@ -47,11 +48,7 @@ const NOTICE_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
 ]);
 
 /** Kinds that appear for a while during every upgrade or rollout. */
-const ROLLOUT_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
-  "no standby",
-  "server down",
-  "settings differ",
-]);
+const ROLLOUT_KINDS: ReadonlySet<string> = new Set<Found["kind"]>(["no standby", "server down"]);
 
 /** Kinds that every server has between its start and its first connections. */
 const STARTUP_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
@@ -67,8 +64,12 @@ const STARTUP_KINDS: ReadonlySet<string> = new Set<Found["kind"]>([
 export const ROLLOUT_MILLIS: Millis = 120_000;
 
 /** Different settings lose messages unless one of the servers is a standby, so they must be named within a
- *  minute. The time is enough to reload each server. */
-const RELOADS_MILLIS: Millis = 40_000;
+ *  minute, and those of a pair within two. Both times leave room for the servers to connect and compare. */
+const SETTINGS_MILLIS = { cluster: 40_000, pair: 100_000 } as const;
+
+/** A restart does not cause these codes. They mean that the path is broken, perhaps for the new active server
+ *  too, which needs a while to notice. */
+const BROKEN_PATH = /Write Deadline|Stale Connection|TLS Handshake Failure/;
 
 export interface Circumstances {
   /** The server that found the problem does not forward; another server of its region does. */
@@ -77,16 +78,16 @@ export interface Circumstances {
   readonly isAboutActive: boolean;
   /** The server that found the problem is one of a pair of sidecars. */
   readonly isOfPair?: boolean;
-  /** The problem is about a connection whose first attempt has neither succeeded nor failed yet. */
-  readonly isFirstAttempt: boolean;
+  /** Why its connection has failed; NEVER_TRIED if the first attempt has neither succeeded nor failed yet. */
+  readonly code?: string | undefined;
   /** For how long the problem has existed; null until two checks have found it. */
   readonly lastedMillis: Millis | null;
 }
 
 /** Returns the severity of a problem. A kind that this version does not know is a warning. */
 export function severityOf(kind: string, circumstances: Circumstances): ProblemSeverity {
-  const { isAtStandby, isAboutActive, isFirstAttempt, lastedMillis } = circumstances;
-  if (isNoticeKind(kind) || (isFirstAttempt && lastedMillis === null)) return "notice";
+  const { isAtStandby, isAboutActive, isOfPair, code = "", lastedMillis } = circumstances;
+  if (isNoticeKind(kind) || (code === NEVER_TRIED && lastedMillis === null)) return "notice";
   // The loss of another region's active server is critical only once two checks have found it. In a clean
   // stop, the standby has already taken over, but the report that says so may arrive a second later.
   const isActiveLost = kind === "server down" && isAboutActive && lastedMillis !== null;
@@ -94,9 +95,10 @@ export function severityOf(kind: string, circumstances: Circumstances): ProblemS
   // During a failover, a region may briefly advertise our own interest back to us. That looks like equal
   // domains, so this problem is only a notice until a second check has found it.
   if (kind === "equal JetStream domains" && lastedMillis === null) return "notice";
-  if (kind === "settings differ" && !circumstances.isOfPair && (lastedMillis ?? 0) >= RELOADS_MILLIS)
-    return "warning";
-  const isOfRollout = ROLLOUT_KINDS.has(kind) || (isAtStandby && STARTUP_KINDS.has(kind));
+  if (kind === "settings differ")
+    return (lastedMillis ?? 0) < SETTINGS_MILLIS[isOfPair ? "pair" : "cluster"] ? "notice" : "warning";
+  const isStarting = isAtStandby && STARTUP_KINDS.has(kind) && !BROKEN_PATH.test(code);
+  const isOfRollout = ROLLOUT_KINDS.has(kind) || isStarting;
   return isOfRollout && (lastedMillis ?? 0) < ROLLOUT_MILLIS ? "notice" : "warning";
 }
 
