@@ -3,16 +3,12 @@
 import { beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { whyNoCertificates } from "../../lab/certificates.ts";
 import { whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
-import { guardProcesses } from "../../lab/process.ts";
-import { CELLS, type Judged, judgeAll } from "../../lab/scenarios/delivery/cell.ts";
-import { executableToTest } from "../../lab/scenarios/seeded-command.ts";
 import { describeUnless } from "../../lab/skip.ts";
-import { whyNoLan } from "../../lab/wan/lan.ts";
+import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
+import { ISOLATED, whyNoLan } from "../../lab/wan/lan.ts";
 
 setDefaultTimeout(300_000);
-guardProcesses();
 
-/** The first waits longest, so it starts first. */
 const SAMPLE = [
   "one box: deny rule added",
   "one box: firewall drops everything",
@@ -27,14 +23,14 @@ const SAMPLE = [
 const why = whyNoCertificates() ?? whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNoLan();
 
 describeUnless(why, "the status agrees with the traffic", () => {
-  let results: Judged[];
+  let output: string;
   beforeAll(async () => {
-    const cells = SAMPLE.map((name) => CELLS.find((cell) => cell.name === name)!);
-    results = await judgeAll(cells, await executableToTest(), cells.length);
+    const command = [...ISOLATED, process.execPath, "test/lab/main.ts", "delivery", ...SAMPLE];
+    const lab = Bun.spawn(command, { cwd: REPO_ROOT, stderr: "inherit", timeout: 290_000 });
+    output = Bun.stripANSI(await lab.stdout.text());
   });
 
   test.each(SAMPLE)("%s", (name) => {
-    const { verdict, lines } = results[SAMPLE.indexOf(name)]!;
-    expect(verdict, lines.join("\n")).toBe("right");
+    expect(output).toContain(`✓ ${name}: right\n`);
   });
 });

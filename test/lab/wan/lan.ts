@@ -12,6 +12,16 @@ export function whyNoLan(): string | undefined {
   return whyNoWan() ?? whyNo("nft", Bun.which("nft"));
 }
 
+/** Whether this process has a network namespace of its own. A `Lan` adds a device to it. In the machine's
+ *  namespace, other tests' servers would announce its address, and Chromium would abort its requests. */
+export const IS_ISOLATED = process.env["ISTHMUS_TEST_ISOLATED"] === "1";
+
+/** Put before a command to run it in a new network namespace, in which it can open a `Lan`. */
+export const ISOLATED = [
+  ...["unshare", "--net", "env", "ISTHMUS_TEST_ISOLATED=1"],
+  ...["sh", "-c", 'ip link set dev lo up && exec "$@"', "sh"],
+];
+
 export interface LanHost {
   readonly address: string;
   /** Put before a command to run it on this host. */
@@ -27,9 +37,10 @@ export class Lan implements AsyncDisposable {
   readonly #holders: Subprocess<"pipe">[] = [];
 
   static async open(): Promise<Lan> {
+    if (!IS_ISOLATED) throw new Error("a Lan needs a process with its own network namespace");
     const lan = new Lan();
     const pid = await lan.#newNamespace();
-    // A device's name is unique on the machine, so creating it reserves the subnet among all test processes.
+    // A device's name is unique in its namespace, so creating it reserves the subnet.
     for (let subnet = 0; subnet < SUBNET_COUNT; subnet++) {
       const device = `isthmus-${subnet}`;
       const added = await $`ip link add name ${device} type veth peer name tests netns ${pid}`

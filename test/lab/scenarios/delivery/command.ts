@@ -4,7 +4,7 @@
 import { parseArgs, styleText } from "node:util";
 import { whyNoCertificates } from "../../certificates.ts";
 import { whyMissing } from "../../tools/nats-server.ts";
-import { whyNoLan } from "../../wan/lan.ts";
+import { IS_ISOLATED, ISOLATED, whyNoLan } from "../../wan/lan.ts";
 import { executableToTest, integerOf } from "../seeded-command.ts";
 import { CELLS, type Judged, judgeAll } from "./cell.ts";
 import { FAULTS } from "./faults.ts";
@@ -27,7 +27,9 @@ $ISTHMUS_TEST_EXECUTABLE names the executable to test. Without it, the sources a
 
 export async function deliveryCommand(args: string[]): Promise<boolean> {
   const { values, positionals: words } = parseArgs({ args, options: OPTIONS, allowPositionals: true });
-  const isChosen = (name: string) => words.length === 0 || words.some((word) => name.includes(word));
+  const names = (name: string, word: string): boolean =>
+    CELLS.some((cell) => cell.name === word) ? name === word : name.includes(word);
+  const isChosen = (name: string) => words.length === 0 || words.some((word) => names(name, word));
   const cells = CELLS.filter(({ name }) => isChosen(name));
   if (values.help || values.list) {
     console.log(values.help ? USAGE : cells.map(({ name }) => name).join("\n"));
@@ -37,6 +39,11 @@ export async function deliveryCommand(args: string[]): Promise<boolean> {
   if (why !== undefined) throw new Error(why);
   if (values.hops) return judgeHops(isChosen);
   if (cells.length === 0) throw new Error("no cell has such a name");
+  if (!IS_ISOLATED) {
+    const child = Bun.spawn([...ISOLATED, ...process.argv], { stdout: "inherit", stderr: "inherit" });
+    process.on("exit", () => child.kill());
+    return (await child.exited) === 0;
+  }
   const results = await judgeAll(cells, await executableToTest(), integerOf("jobs", values.jobs, 1), print);
   console.log(`\n${tableOf(results)}\n\n${totalsOf(results)}`);
   return !results.some(({ verdict }) => isWrong(verdict));
