@@ -13,7 +13,13 @@ import {
   namesText,
   savedText,
 } from "../monitoring/api/format.ts";
-import { lossCountText, lossSummary, messagesText, unknownLossesText } from "../monitoring/api/losses.ts";
+import {
+  isBrief,
+  lossCountText,
+  lossSummary,
+  messagesText,
+  unknownLossesText,
+} from "../monitoring/api/losses.ts";
 import type { Delivery } from "../monitoring/api/shapes/delivery.ts";
 import type { BoxStatus, RegionLoss, RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
 import type {
@@ -40,7 +46,7 @@ const DELIVERY_HEADS = ["DELIVERY", "DELAY"];
 const OPTIONAL_HEADS = ["SAVED", "COST", "SENT", "RATE", "RTT"];
 
 export function routerLines(status: Statusz, columns: number, isWhole: boolean): string[] {
-  const { server_name: name, version, regions, losses, boxes = [] } = status;
+  const { server_name: name, version, regions, losses = [], boxes = [] } = status;
   const summary = findingsText(status, isClusterKnown(status) ? "no problems" : "no known problems");
   const heads = ["REGION", "LINK", "RTT", "ACTIVE", "STANDBYS", "ACCOUNTS UP", "PROBLEMS"];
   const hasSidecars = regions.some(
@@ -55,7 +61,7 @@ export function routerLines(status: Statusz, columns: number, isWhole: boolean):
     unreportedRegions(all).flatMap(({ names, why }) => wrapped(`? ${names}: ${why}`, columns, ""));
   return [
     ...wrapped(`${summary}, as seen by isthmus ${version} at ${name}`, columns, ""),
-    ...(losses === undefined ? [] : wrapped(lossHeadline(losses), columns, "")),
+    ...(losses.every(isBrief) ? [] : wrapped(lossHeadline(losses), columns, "")),
     "",
     ...narrowTable(
       hasSidecars ? rows : rows.map((row) => row.toSpliced(heads.indexOf("ACTIVE"), 3)),

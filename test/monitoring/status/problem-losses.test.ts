@@ -1,8 +1,10 @@
 // Problems under which messages stay in the cluster are remembered after their end.
 
 import { expect, test } from "bun:test";
+import { routerLines } from "../../../src/cli/status-tables.ts";
 import { isBrief, lossSummary } from "../../../src/monitoring/api/losses.ts";
 import type { Problem } from "../../../src/monitoring/api/shapes/servers.ts";
+import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
 import { IncidentLog } from "../../../src/monitoring/status/incidents/incident-log.ts";
 import { ProblemLosses } from "../../../src/monitoring/status/incidents/problem-losses.ts";
 import { lossesOfRegions } from "../../../src/monitoring/status/problems/region-losses.ts";
@@ -64,7 +66,10 @@ test.each([
       const at = server.now;
       log.add({ about: "west", cause, at, gapSince: at - millis, ...(messages && { messages }) });
     }
-    expect(lossesOfRegions(server.core, log.recent).map(isBrief)).toEqual([is]);
+    const losses = lossesOfRegions(server.core, log.recent);
+    expect(losses.map(isBrief)).toEqual([is]);
+    const status = { server_name: "gw-1", version: "1", now: "", regions: [], problems: [], losses };
+    expect(routerLines(status as unknown as Statusz, 80, false)[1]!.includes("in the last hour")).toBe(!is);
   },
 );
 
