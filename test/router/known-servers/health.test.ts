@@ -70,6 +70,19 @@ describe.each(LINKS)("the link of %s", (kind, options, connect, text) => {
   });
 });
 
+test("an unstable link that then stays down is listed only as an outage", () => {
+  const box = new Box("gw-1", { ...ALONE, leaf: { remotes: [{}] } });
+  for (let round = 0; round < 7; round++) {
+    const hub = box.hub("east");
+    box.pass(3);
+    hub.disconnect();
+    box.pass(2);
+  }
+  expect(box.status.problems).toMatchObject([{ kind: "link unstable" }]);
+  box.pass(10);
+  expect(box.status.problems).toMatchObject([{ kind: "account down" }]);
+});
+
 describe("a route", () => {
   /** Answers each of the box's dials for this time. */
   function answer(box: Box, seconds: number, ...lines: string[]): void {

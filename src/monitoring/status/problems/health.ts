@@ -33,7 +33,12 @@ export function withUnstableLinks(core: AnyCore, others: readonly Found[]): Foun
   const causes = new Set(others.flatMap((each) => (CAUSING_KINDS.test(each.kind) ? keyOf(each) : [])));
   const hasCause = ({ name, health }: MeasuredLink): boolean =>
     health.fault?.reason === "Stale Connection" && causes.has(keyOf(name));
-  const links = core.linkWatch.unstable(now).filter((link) => !hasCause(link));
+  const isRecent = ({ upAt }: MeasuredLink): boolean => now - upAt < EXPLAINED_MILLIS;
+  // A link that has stayed down is left to the entry of its outage, unless that begins as a notice.
+  const outages = others.filter(({ kind }) => MOMENTARY_KINDS.test(kind) && kind !== "server down");
+  const links = core.linkWatch
+    .unstable(now)
+    .filter((link) => !hasCause(link) && (isRecent(link) || !outages.some((each) => isAbout(link, each))));
   const groups = Map.groupBy(links, ({ name: { kind, owner, account, about } }) =>
     kind === "edge" || owner === "*" ? kind : `${kind}\n${account ?? about}`,
   );
@@ -46,13 +51,14 @@ export function withUnstableLinks(core: AnyCore, others: readonly Found[]): Foun
     const about = name.kind === "edge" && all.length > 1 ? { about: "several edge servers" } : {};
     return { kind, ...whoseLink(all[0]!), ...about, ...withFault(text, health.fault) };
   });
-  const explains = ({ name, upAt }: MeasuredLink, { about, account }: Found): boolean => {
-    if (name.kind === "edge" || now - upAt >= EXPLAINED_MILLIS) return false;
-    return name.kind === "hub" && account !== undefined ? account === name.account : about === name.about;
-  };
   const isExplained = (each: Found): boolean =>
-    MOMENTARY_KINDS.test(each.kind) && links.some((link) => explains(link, each));
+    MOMENTARY_KINDS.test(each.kind) && links.some((link) => isRecent(link) && isAbout(link, each));
   return [...found, ...others.filter((each) => !isExplained(each))];
+}
+
+function isAbout({ name }: MeasuredLink, { about, account }: Found): boolean {
+  if (name.kind === "edge") return false;
+  return name.kind === "hub" && account !== undefined ? account === name.account : about === name.about;
 }
 
 export function whoseLink({ name: { kind, about, account } }: MeasuredLink) {
