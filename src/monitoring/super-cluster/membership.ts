@@ -89,6 +89,8 @@ export class Membership {
       const known = before.find((entry) => entry.name === name) ?? absent.values().find(isRenamed);
       if (known !== undefined) absent.delete(known);
       if ("response" in member && member.response.isRetiring) continue;
+      // Its name and address are both about to change, so it would be missing for ever.
+      if ("response" in member && member.response.isUnnamed && known === undefined) continue;
       const found = "response" in member ? "tunnel" : "plain";
       const hadTunnel = found === "tunnel" || known?.hadTunnel === true;
       const server = readRememberedServer({ region, name, addresses: addressesOf(member), hadTunnel });

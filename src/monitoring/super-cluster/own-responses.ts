@@ -132,6 +132,7 @@ export class OwnResponses {
       ),
       roster: this.roster.entries,
       isRetiring: this.isRetiring,
+      isUnnamed: options.hop !== null && localRegion.server === null,
     };
   }
 

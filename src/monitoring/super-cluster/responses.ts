@@ -41,6 +41,8 @@ export interface ResponseHeader {
   /** True if the tunnel is being removed on purpose, so that its server is no longer expected to have a
    *  tunnel. */
   readonly isRetiring: boolean;
+  /** True until the tunnel has heard from its nats-server. Until then, `name` and `address` are its own. */
+  readonly isUnnamed: boolean;
 }
 
 export interface RosterEntry {
@@ -111,7 +113,7 @@ export interface Traffic extends ResponseHeader {
 }
 
 function readHeader(value: unknown): ResponseHeader {
-  const { id, name, address, routed, routedAgeMs, roster, isRetiring } = Object(value);
+  const { id, name, address, routed, routedAgeMs, roster, isRetiring, isUnnamed } = Object(value);
   return {
     ...{ id: nameOf(id), name: nameOf(name), address: nameOf(address) },
     routed: listOf(routed).slice(0, LIST_MAX).map(nameOf),
@@ -120,6 +122,7 @@ function readHeader(value: unknown): ResponseHeader {
       return { address: nameOf(address), name: nameOf(name), ageMs: countOf(ageMs) };
     }),
     isRetiring: isRetiring === true,
+    isUnnamed: isUnnamed === true,
   };
 }
 

@@ -56,6 +56,11 @@ test.each([
   expect(shown(restarted(after([tunnel("a"), tunnel("b")])), members)).toEqual(states);
 });
 
+test("a tunnel is not remembered under the name that it has before its server has answered", () => {
+  const membership = after([tunnel("tunnel.a", "a:7223", { isUnnamed: true })]);
+  expect(shown(membership, [tunnel("a")])).toEqual(["a well"]);
+});
+
 test("a bypass ends when the tunnel returns, when the server dies, and when it is dismissed", () => {
   const bypassed = () => after([tunnel("a")], [], [plain("a")]);
   expect(bypassed().bypassed).toMatchObject([{ region: "west", name: "a" }]);
