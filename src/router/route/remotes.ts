@@ -29,6 +29,8 @@ export class RouteRemote extends Remote<RouteSession, "joined" | "itself"> imple
   tlsName = "";
   /** The id of the server that answered last, or "" if none has answered. */
   serverId = "";
+  /** The number of dials in a row that have not reached the server's INFO. Only these use up the retries. */
+  unanswered = 0;
   /** The IP addresses of the URL's host name that lead to our own server. Its other addresses may lead to the
    *  rest of the cluster. */
   readonly ownAddresses = new Set<string>();
@@ -91,6 +93,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
     const remote = this.#remoteOf(session);
     if (remote === undefined) return;
     remote.serverId = session.peer.serverId;
+    remote.unanswered = 0;
     this.#addPool(remote, session.share.size);
   }
 
@@ -112,6 +115,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
     if (serverId !== "") remote.serverId = serverId;
     if (reason === "Duplicate Route" || isServed) {
       remote.outage.end(now);
+      remote.unanswered = 0;
       if (serverId === "") return this.#foundItself(remote, session.remote.ip, now);
       remote.enter("joined");
       return this.#addPool(remote, share.size);
@@ -125,7 +129,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
     }
     if (serverId === "" && remote.serverId === "" && !session.options.identity.tlsRequired)
       remote.lastError += missingTlsHint(reason, lastError);
-    this.tryNext(remote, now);
+    this.tryNext(remote, now, ready);
   }
 
   protected dialNext(remote: RouteRemote, now: Millis): void {
@@ -137,11 +141,11 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
     this.environment.dialRoute(remote);
   }
 
-  protected tryNext(remote: RouteRemote, now: Millis): void {
-    const { name, outage, isExplicit } = remote;
+  protected tryNext(remote: RouteRemote, now: Millis, hasAnswered = false): void {
+    const { name, isExplicit } = remote;
     const { connectRetries, connectBackoff } = this.#options;
     remote.failed(this.log, `Error trying to connect to route "${name}"`, { kind: "route", peer: name }, now);
-    if (!isExplicit && outage.attempts > connectRetries) this.all.delete(name);
+    if (!isExplicit && !hasAnswered && ++remote.unanswered > connectRetries) this.all.delete(name);
     else this.wait(remote, now + this.pauseAfter(remote, connectBackoff));
   }
 

@@ -274,3 +274,46 @@ describe("an edge server", () => {
     expect([box.problems, box.core.linkWatch.all]).toEqual([[], []]);
   });
 });
+
+describe("a learned route that was established", () => {
+  function lost(route = {}) {
+    const box = new Box("gw-1", { route });
+    box.core.start(box.now);
+    box.route("seed").send(routeInfoOf("gw-3", { ip: "nats-route://gw-3:6222/" }));
+    const answer = () => {
+      const peer = box.rawRoute(box.routeDials.shift()!);
+      peer.answersPings = false;
+      peer.send(routeInfoOf("gw-3"));
+      return peer;
+    };
+    const first = answer();
+    first.send("PING");
+    first.disconnect();
+    box.wait(200);
+    return { box, answer };
+  }
+
+  test.each(["Authentication Timeout", "Authorization Violation", null])(
+    "is dialed again if its server answers with an INFO and then the error %p",
+    (error) => {
+      const { box, answer } = lost();
+      const second = answer();
+      if (error === null) box.wait(120_000);
+      else second.send(`-ERR '${error}'`);
+      expect(second.ended).not.toBeNull();
+      box.wait(35_000);
+      expect(box.routeDials.map(({ name }) => name)).toEqual(["gw-3:6222"]);
+    },
+  );
+
+  test("keeps its connect_retries while the server closes it as a duplicate", () => {
+    const { box, answer } = lost({ connectRetries: 3 });
+    for (let count = 0; count < 3; count++) {
+      answer().disconnect();
+      box.wait(200);
+    }
+    box.core.routes.dialFailed(box.routeDials.shift()!, REFUSED_DIAL, box.now);
+    box.wait(5_000);
+    expect(box.routeDials).toHaveLength(1);
+  });
+});
