@@ -25,6 +25,13 @@ describe("hubs not joined", () => {
     ]);
   });
 
+  test("cannot be raised by leaf nodes that log in as hubs", () => {
+    const server = new TestServer({ gateway: null });
+    server.spoke("one", { is_hub: true, domain: NO_JETSTREAM });
+    server.spoke("two", { is_hub: true });
+    expect(kindsAt(server)).toEqual([]);
+  });
+
   test("is no problem of different accounts, or of an edge server with nats-servers as its hubs", () => {
     expect(kindsAt(connected([{}, { account: "ACC" }], SIDECAR, CLUSTER))).toEqual([]);
     expect(kindsAt(connected([{}, {}], { cluster: "EAST" }, CLUSTER))).toEqual([]);

@@ -14,7 +14,8 @@ export const HUB_CHECKS = [hubsNotJoined, clusterPartlyReached];
 function* hubsNotJoined({ leafs, gateways, clients, accounts }: Core): Iterable<Found> {
   if (leafs === null || gateways !== null || clients.all.size > 0) return;
   for (const [account, links] of Map.groupBy(leafs.all, ({ account }) => account)) {
-    if (links.some(({ peer }) => peer.isSpoke)) continue;
+    // A tenant's leaf node can claim to be a hub, so only the links that we have dialed count.
+    if (links.some(({ peer, solicited }) => peer.isSpoke || !solicited)) continue;
     const sidecar = links.find(({ peer }) => peer.domain === NO_JETSTREAM);
     const other = links.find(({ peer }) => peer.cluster !== sidecar?.peer.cluster);
     if (sidecar === undefined || other === undefined) continue;
