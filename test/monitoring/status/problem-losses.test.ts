@@ -44,7 +44,10 @@ test("a split cluster has its duration, which the summary puts beside the few co
 });
 
 test.each([
-  [{ kind: "server missing", hop: "routes" }, [{ about: "", causes: ["no_link"], gapMillis: 10_000 }]],
+  [
+    { kind: "server missing", hop: "routes" },
+    [{ about: "its other servers", causes: ["no_link"], gapMillis: 10_000 }],
+  ],
   [{ kind: "edge missing" }, [{ about: "leaf nodes", causes: ["no_link"], gapMillis: 10_000 }]],
   [{ kind: "server down", hop: "routes" }, []],
   [{ kind: "edge unstable" }, []],

@@ -1,6 +1,9 @@
 // What a box reports about links that flap, fall silent or are refused, in virtual time.
 
 import { describe, expect, test } from "bun:test";
+import { Incidents } from "../../../src/monitoring/status/incidents/incidents.ts";
+import { ProblemLosses } from "../../../src/monitoring/status/incidents/problem-losses.ts";
+import { incidentsFor } from "../../../src/monitoring/status/problems/region-losses.ts";
 import { REFUSED_DIAL } from "../../support/dial-failure.ts";
 import { routeInfoOf, url } from "../../support/test-server.ts";
 import { Box, WITH_B } from "./support.ts";
@@ -316,4 +319,22 @@ describe("a learned route that was established", () => {
     box.wait(5_000);
     expect(box.routeDials).toHaveLength(1);
   });
+});
+
+test("a region with rules does not learn from our losses that a box is missing", () => {
+  const others = { in: [], out: [], accounts: new Map([["ACC", { in: [], out: [] }]]), accountsName: "x" };
+  const rules = { ...new Box().core.options.gateway!.rules, others };
+  const box = new Box("gw-1", { gateway: { ...WITH_B.gateway, rules }, route: LISTING.route });
+  const { log } = new Incidents(box.core);
+  const losses = new ProblemLosses(log, box.core.environment.clock);
+  box.core.start(box.now);
+  box.dialB(["n1.b"]);
+  box.fromB("n1");
+  for (let check = 0; check < 20; check++) {
+    for (const remote of box.routeDials.splice(0)) box.core.routes.dialFailed(remote, REFUSED_DIAL, box.now);
+    box.pass(5);
+    losses.check(box.ownProblems, box.now);
+  }
+  expect(log.recent).toHaveLength(1);
+  expect(incidentsFor(box.core, log, "B")).toEqual([]);
 });

@@ -88,8 +88,8 @@ export interface RegionLoss {
   /** The region whose servers recorded the incident. */
   readonly region: string;
   /**
-   * The other end of the affected link: a region's name, "leaf nodes", "its hubs" or "its clients". "" if the
-   * loss was in the region's own servers or cluster.
+   * The other end of the affected link: a region's name, "leaf nodes", "its hubs", "its clients" or "its
+   * other servers". "" if the loss was in the region's own servers or cluster.
    */
   readonly about: string;
   /** The first few leaf nodes or hubs whose links lost messages. It is absent for other links. */

@@ -20,7 +20,13 @@ const PAUSE_MILLIS: Millis = 60_000;
 
 /** An incident's `about` names the other end of the affected link. That is usually a region, and otherwise
  *  one of these values. They cannot collide with a region's name, which is never empty and has no spaces. */
-export const About = { Own: "", Hubs: "its hubs", Leafs: "leaf nodes", Clients: "its clients" } as const;
+export const About = {
+  Own: "",
+  Routes: "its other servers",
+  Hubs: "its hubs",
+  Leafs: "leaf nodes",
+  Clients: "its clients",
+} as const;
 
 /** One loss of messages. Its times are on the server's monotonic clock. */
 export interface LossEvent {

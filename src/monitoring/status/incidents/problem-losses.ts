@@ -23,8 +23,8 @@ export class ProblemLosses {
     byCause.delete("");
     this.#causes.check(byCause, now);
     for (const { key, value: all, since } of this.#causes.all) {
-      const [about, cause] =
-        key === "edges" ? [About.Leafs, "no_link" as const] : [About.Own, key as IncidentCause];
+      const isOfLinks = key === About.Leafs || key === About.Routes;
+      const [about, cause] = isOfLinks ? [key, "no_link" as const] : [About.Own, key as IncidentCause];
       const began = all[0]!.since === undefined ? since : timeOfDate(this.clock, Date.parse(all[0]!.since));
       const gapSince = cause === "refused_interest" ? now : began;
       this.log.add({
@@ -38,10 +38,11 @@ export class ProblemLosses {
   }
 }
 
-/** Other problems of edge servers do not count, because a stranger or a few reconnects can cause them. */
-function causeOf({ kind, code, hop }: Problem): IncidentCause | "edges" | "" {
+/** Returns the cause, or the far end of a missing link. Other problems of edge servers do not count, because
+ *  a stranger or a few reconnects can cause them. */
+function causeOf({ kind, code, hop }: Problem): IncidentCause | (typeof About)["Leafs" | "Routes"] | "" {
   if (kind === "subscription refused") return "refused_interest";
-  if (kind === "edge missing") return "edges";
-  if (hop === "routes" && kind !== "server down") return "no_link";
+  if (kind === "edge missing") return About.Leafs;
+  if (hop === "routes" && kind !== "server down") return About.Routes;
   return code === "Cluster Partitioned" ? "cluster_split" : "";
 }
