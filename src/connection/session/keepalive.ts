@@ -43,6 +43,8 @@ export class Keepalive {
   /** When to answer the peer's PING; NEVER if there is nothing to answer. */
   #pongAt: Millis = NEVER;
   #unanswered = 0;
+  /** The sequence number of the last PING that due() asked for. */
+  #ownPing = 0;
   /** When the transport took the last PING. The round trip is measured from then, so it excludes the time
    *  that the PING waited behind other output. */
   #pingSentAt: Millis = NEVER;
@@ -135,6 +137,7 @@ export class Keepalive {
   /** Records that the keepalive PING which due() asked for was written. */
   sent(): void {
     this.#unanswered++;
+    this.#ownPing = this.pings;
     this.#timedPing ||= this.pings;
     this.#pingSentAt = NEVER;
   }
@@ -155,7 +158,7 @@ export class Keepalive {
       this.#timedPing = 0;
       this.#timedSentAt = NEVER;
     }
-    const measured = this.#unanswered === 1 && this.#pingSentAt !== NEVER;
+    const measured = this.#unanswered === 1 && this.#pingSentAt !== NEVER && this.pongs >= this.#ownPing;
     if (measured) {
       const millis = Math.max(0, now - this.#pingSentAt);
       this.shortestMillis = this.#samples.length === 0 ? millis : Math.min(this.shortestMillis, millis);

@@ -338,3 +338,20 @@ test("a region with rules does not learn from our losses that a box is missing",
   expect(log.recent).toHaveLength(1);
   expect(incidentsFor(box.core, log, "B")).toEqual([]);
 });
+
+test("the PINGs that test a route do not shorten its measured round trip", () => {
+  const box = new Box("gw-1", { gateway: null, route: { pingMillis: 10_050 } });
+  const route = box.route("far");
+  route.answersPings = false;
+  const pongTimes: number[] = [];
+  const measured = new Set<number>();
+  for (let step = 0; step < 30_000; step++) {
+    box.wait(10);
+    for (const line of route.received()) if (line === "PING") pongTimes.push(box.now + 150);
+    for (; pongTimes[0]! <= box.now; pongTimes.shift()) route.send("PONG");
+    measured.add(route.session.keepalive.rttMillis);
+  }
+  measured.delete(0);
+  expect(measured.size).toBeGreaterThan(0);
+  expect(Math.min(...measured)).toBeGreaterThanOrEqual(150);
+});
