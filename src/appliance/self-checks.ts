@@ -23,10 +23,10 @@ import type { TlsContexts } from "./secrets/tls-contexts.ts";
 import { CHECK_MILLIS } from "./secrets/watched-files.ts";
 
 /**
- * With more leaf node remotes than this, the server sends its list of problems only every
+ * With more leaf node remotes or edge servers than this, the server sends its list of problems only every
  * PROBLEM_CHECK_MILLIS, because the list is then expensive to compute.
  */
-const QUICK_REMOTES_MAX = 200;
+const QUICK_LINKS_MAX = 200;
 
 /** The parts of the server that a reload replaces. */
 interface InUse {
@@ -124,7 +124,9 @@ function watchProblems(
     const isChecked = ++ticks % (PROBLEM_CHECK_MILLIS / REPORT_MILLIS) === 0;
     if (!isChecked && source.core.isQuiet) return;
     learnIncidents(source.core, source.incidents);
-    if (!isChecked && (source.core.leafs?.remotes.all.length ?? 0) > QUICK_REMOTES_MAX) return;
+    const { leafs } = source.core;
+    if (!isChecked && Math.max(leafs?.remotes.all.length ?? 0, leafs?.all.size ?? 0) > QUICK_LINKS_MAX)
+      return;
     const problems = isChecked ? problemsOfServer(source) : null;
     sender.send(() => problems ?? problemsOfServer(source), source.selfChecks?.certificateChanges);
     flush();
