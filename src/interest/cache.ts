@@ -25,6 +25,8 @@ const LENGTH = 2;
 const VERSION = 3;
 const COUNTER = 4;
 const WEIGHT = 5;
+/** The length of an emptied slot, which no lookup matches. */
+const NO_SUBJECT = -1;
 /** An entry's key is the account id, followed by this many bits for the kind of connection that the message
  *  came from. */
 const SOURCE_BITS = 2;
@@ -116,9 +118,10 @@ export class InterestCache<T> {
   }
 
   #evict(slot: number): void {
-    const at = slot * SLOT_WORDS + WEIGHT;
-    this.#weight -= this.#meta[at]!;
-    this.#meta[at] = 0;
+    const at = slot * SLOT_WORDS;
+    this.#weight -= this.#meta[at + WEIGHT]!;
+    this.#meta[at + WEIGHT] = 0;
+    this.#meta[at + LENGTH] = NO_SUBJECT;
     this.#values[slot] = this.#long[slot] = undefined;
   }
 

@@ -3,6 +3,7 @@ import fc from "fast-check";
 import { InterestCache } from "../../src/interest/cache.ts";
 import { Generations } from "../../src/interest/generation.ts";
 import { hashBytes, hashStart } from "../../src/lib/hash.ts";
+import { CACHED_GROUPS_MAX } from "../../src/lib/limits.ts";
 import { bytes, joined } from "../support/bytes.ts";
 
 const SEED = 11;
@@ -26,10 +27,10 @@ class Desk {
   }
 
   /** Overwrites the bytes after the call, to find references to them. */
-  put(subject: string, answer: string, account = 1, source = 0): void {
+  put(subject: string, answer: string, account = 1, source = 0, weight = 0): void {
     const around = joined([bytes("zz"), bytes(subject), bytes("zz")]);
     const hash = this.hashOf(account, bytes(subject));
-    this.cache.put(account, source, hash, around, 2, around.length - 2, answer);
+    this.cache.put(account, source, hash, around, 2, around.length - 2, answer, weight);
     around.fill(0);
   }
 }
@@ -146,4 +147,13 @@ test("most entries are found again if the cache has twice their number of slots"
   let found = 0;
   for (let n = 0; n < 1_000; n++) if (desk.find(`orders.${n}`) === `${n}`) found++;
   expect(found).toBeGreaterThan(800);
+});
+
+test.each([10, 100, 1_000])("a subject of %d bytes that was evicted for its weight is missing", (length) => {
+  const desk = new Desk();
+  const subject = "s".repeat(length);
+  desk.put(subject, "too heavy", 1, 0, CACHED_GROUPS_MAX + 1);
+  expect(desk.find(subject)).toBeUndefined();
+  desk.put(subject, "light");
+  expect(desk.find(subject)).toBe("light");
 });
