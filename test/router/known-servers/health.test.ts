@@ -86,6 +86,21 @@ test("an unstable link that then stays down is listed only as an outage", () => 
   expect(box.status.problems).toMatchObject([{ kind: "account down" }]);
 });
 
+test("the failovers that an unstable link to the cluster causes are not blamed on another region", () => {
+  const box = new Box("gw-1", { ...WITH_B, leaf: { remotes: [{}] } });
+  box.fromB("n1");
+  box.dialB(["n1.b"]);
+  for (let round = 0; round < 7; round++) {
+    const hub = box.hub("east");
+    box.pass(3);
+    hub.disconnect();
+    box.pass(2);
+  }
+  box.core.outbounds[0]!.close("Standby");
+  box.pass(6);
+  expect(box.status.problems).toMatchObject([{ kind: "link unstable", about: "east" }]);
+});
+
 describe("a route", () => {
   /** Answers each of the box's dials for this time. */
   function answer(box: Box, seconds: number, ...lines: string[]): void {

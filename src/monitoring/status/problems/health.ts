@@ -51,8 +51,11 @@ export function withUnstableLinks(core: AnyCore, others: readonly Found[]): Foun
     const about = name.kind === "edge" && all.length > 1 ? { about: "several edge servers" } : {};
     return { kind, ...whoseLink(all[0]!), ...about, ...withFault(text, health.fault) };
   });
+  // A sidecar that loses its cluster becomes a standby, and so also closes its gateway connections.
+  const explains = (link: MeasuredLink, each: Found): boolean =>
+    isAbout(link, each) || (link.name.kind === "hub" && each.code === "Standby");
   const isExplained = (each: Found): boolean =>
-    MOMENTARY_KINDS.test(each.kind) && links.some((link) => isRecent(link) && isAbout(link, each));
+    MOMENTARY_KINDS.test(each.kind) && links.some((link) => isRecent(link) && explains(link, each));
   return [...found, ...others.filter((each) => !isExplained(each))];
 }
 
