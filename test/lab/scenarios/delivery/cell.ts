@@ -102,21 +102,17 @@ class Trial implements AsyncDisposable {
   }
 
   async judge(): Promise<Judgment> {
-    const { name, fault } = this.cell;
+    const { fault } = this.cell;
     if (fault.edit === undefined && fault.when !== "start") {
       await until("probes arrive on all paths", () => this.#probes.allArrive, 60_000);
       if (fault.when === "flapping") this.#flap();
       else if (fault.firewall !== undefined) await this.#setFirewalls(true);
     }
     const from = performance.now();
-    let judgment = await this.#judgeAfter(from, LOSS_MILLIS);
-    if (fault.isDifference && isWrong(judgment.verdict)) {
-      const { verdict, lines } = await this.#judgeAfter(from, ROLLOUT_MILLIS);
-      judgment = { verdict, lines: [...lines, "This was asked after the two minutes of a rollout."] };
-    }
-    const excuse = UNKNOWABLE[name];
-    if (excuse === undefined || judgment.verdict !== "missed") return judgment;
-    return { verdict: "unknowable", lines: [excuse] };
+    const judgment = await this.#judgeAfter(from, LOSS_MILLIS);
+    if (!fault.isDifference || !isWrong(judgment.verdict)) return judgment;
+    const { verdict, lines } = await this.#judgeAfter(from, ROLLOUT_MILLIS);
+    return { verdict, lines: [...lines, "This was asked after the two minutes of a rollout."] };
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -135,7 +131,8 @@ class Trial implements AsyncDisposable {
     // The status must fail in each phase of a flap.
     const delays = when === "flapping" ? [0, FLAP.downMillis, FLAP.upMillis] : [0];
     const answers = await Promise.all(delays.map((delay) => Bun.sleep(delay).then(ask)));
-    const { verdict, lines } = judgmentOf(cause, lost.length > 0, answers.flat());
+    const excuse = UNKNOWABLE[this.cell.name];
+    const { verdict, lines } = judgmentOf(cause, lost.length > 0, answers.flat(), excuse);
     return { verdict, lines: lost.length === 0 ? lines : [`lost: ${paths}`, ...lines] };
   }
 

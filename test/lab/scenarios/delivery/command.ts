@@ -82,7 +82,8 @@ function totalsOf(results: readonly Judged[]): string {
   const percent = broken === 0 ? "" : ` (${Math.floor((100 * right) / broken)}%)`;
   return [
     `Broken setups whose cause is named rightly: ${right} of ${broken}${percent}`,
-    `Broken setups with "no problems": ${missed}, and ${unknowable} that no server can know of`,
+    `Broken setups with "no problems", apart from the list: ${missed}`,
+    `Broken setups on the list of what a server cannot know: ${unknowable}`,
     `False alarms: ${count(healthy, "false alarm")} in ${healthy.length} healthy setups`,
     `Faults without a lasting loss: ${count(faulty, "no loss")}`,
     `Cells that did not run: ${count(results, "not run")}`,

@@ -184,16 +184,35 @@ export const FAULTS: readonly Fault[] = [
   },
 ];
 
-const NEVER_ARRIVES =
-  "No packet of this edge server has ever reached a box, and boxes have no list of edge servers.";
+/** What a server cannot know, and why. `flaws` must match every flaw of the cell's answers. */
+export interface Excuse {
+  readonly flaws: RegExp;
+  readonly reason: string;
+}
 
-/** The cells in which no Isthmus server can know of the fault, each with the reason. */
-export const UNKNOWABLE: Readonly<Record<string, string>> = {
+const passes = (reason: string): Excuse => ({ flaws: /: passes$/, reason });
+const NEVER_ARRIVES = passes(
+  "No packet of this edge server has ever reached a box, and boxes have no list of edge servers.",
+);
+const CANNOT_ASK: Excuse = {
+  flaws: /^east-2: does not name west$/,
+  reason:
+    "Tunnels ask each other at their gateway ports, where the same mistake keeps east-2 out. " +
+    "It names east-1 and the cause, but cannot learn which links of east-1 are down.",
+};
+
+/** The cells in which a server cannot know of the fault, or of a part of it. They do not count as right. */
+export const UNKNOWABLE: Readonly<Record<string, Excuse>> = {
   "edge: closed port": NEVER_ARRIVES,
   "edge: wrong address": NEVER_ARRIVES,
   "edge: firewall drops everything from the start": NEVER_ARRIVES,
-  "edge: client port": "The edge server hangs up before it says who it is, as a port scan does.",
-  "edge: wrong user name": "Anybody can invent a user name, so an unknown one must not raise a problem.",
+  "edge: client port": passes("The edge server hangs up before it says who it is, as a port scan does."),
+  "edge: wrong user name": passes(
+    "Anybody can invent a user name, so an unknown one must not raise a problem.",
+  ),
+  "tunnel: wrong password": CANNOT_ASK,
+  "tunnel: expired certificate at the dialer": CANNOT_ASK,
+  "tunnel: no TLS at the dialer": CANNOT_ASK,
 };
 
 function fileOf({ servers }: Draft, host: Host): File {

@@ -32,6 +32,15 @@ test("a fault without a loss may be reported or not, but a healthy setup must pa
   expect(judgmentOf(null, false, [PASSES, fails()]).verdict).toBe("false alarm");
 });
 
-test("each fault that no server can know of is a cell", () => {
+test("an excuse covers only the flaw that it names", () => {
+  const excuse = { flaws: /^gw-2: does not name west$/, reason: "It cannot know." };
+  const verdictOf = (answer: Answer) => judgmentOf(CAUSE, true, [fails(), answer], excuse).verdict;
+  expect(verdictOf(fails({ reason: "wrong password" }))).toBe("unknowable");
+  expect(verdictOf(fails({ reason: "wrong password", remedy: "check the network" }))).toBe("misleading");
+  expect(verdictOf(PASSES)).toBe("missed");
+  expect(verdictOf(fails())).toBe("right");
+});
+
+test("each entry of the list of what a server cannot know is a cell", () => {
   expect(CELLS.map(({ name }) => name)).toEqual(expect.arrayContaining(Object.keys(UNKNOWABLE)));
 });

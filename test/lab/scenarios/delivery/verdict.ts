@@ -1,7 +1,7 @@
 // Judges what `isthmus status` has answered, given the fault and whether the probes were lost.
 
 import type { RegionProblem } from "../../../../src/monitoring/api/shapes/statusz.ts";
-import type { Cause } from "./faults.ts";
+import type { Cause, Excuse } from "./faults.ts";
 
 export type Verdict =
   | "right"
@@ -34,7 +34,12 @@ export interface Judgment {
 }
 
 /** `cause` is null for a healthy setup. */
-export function judgmentOf(cause: Cause | null, hasLoss: boolean, answers: readonly Answer[]): Judgment {
+export function judgmentOf(
+  cause: Cause | null,
+  hasLoss: boolean,
+  answers: readonly Answer[],
+  excuse?: Excuse,
+): Judgment {
   const flaws = answers.map((answer) => (cause !== null && hasLoss ? flawOf(answer, cause) : undefined));
   const lines = answers.map(({ host, first }, i) => {
     const flaw = flaws[i] === undefined ? "" : ` [${flaws[i]}]`;
@@ -43,18 +48,22 @@ export function judgmentOf(cause: Cause | null, hasLoss: boolean, answers: reado
   const judged = (verdict: Verdict): Judgment => ({ verdict, lines: [...new Set(lines)] });
   if (cause === null) return judged(answers.some(({ hasFailed }) => hasFailed) ? "false alarm" : "right");
   if (!hasLoss) return judged("no loss");
-  if (answers.some(({ hasFailed }) => !hasFailed)) return judged("missed");
-  return judged(flaws.some((flaw) => flaw !== undefined) ? "misleading" : "right");
+  const found = answers.flatMap(({ host }, i) => (flaws[i] === undefined ? [] : `${host}: ${flaws[i]}`));
+  if (found.length === 0) return judged("right");
+  if (excuse !== undefined && found.every((flaw) => excuse.flaws.test(flaw)))
+    return { verdict: "unknowable", lines: [excuse.reason, ...new Set(lines)] };
+  return judged(answers.some(({ hasFailed }) => !hasFailed) ? "missed" : "misleading");
 }
 
+/** The far end is checked last, so that an excuse for it hides no other flaw. */
 function flawOf({ hasFailed, first, farEnd, nearEnd }: Answer, cause: Cause): string | undefined {
   if (!hasFailed || first === undefined) return "passes";
   const { kind, about = "", code = "", reason, remedy, servers } = first;
   const finding = `${kind} ${about} ${code} ${reason}`;
-  if (!mentions(`${finding} ${remedy}`, farEnd)) return `does not name ${farEnd[0]}`;
   if (!mentions(`${finding} ${servers}`, nearEnd)) return `does not name ${nearEnd[0]}`;
   if (!cause.finding.test(finding)) return "does not name the cause";
-  return cause.remedy.test(remedy) ? undefined : "the remedy points elsewhere";
+  if (!cause.remedy.test(remedy)) return "the remedy points elsewhere";
+  return mentions(`${finding} ${remedy}`, farEnd) ? undefined : `does not name ${farEnd[0]}`;
 }
 
 function mentions(text: string, names: readonly string[]): boolean {
