@@ -19,6 +19,10 @@ test("a region is down at once after a failure, and during the first dial only i
   expect(severitiesOf("region down", "Not Connected Yet")).toEqual(["notice", "critical"]);
 });
 
+test("a connection that a sidecar opens again for its new role is down only if that lasts", () => {
+  expect(severitiesOf("account down", "Standby")).toEqual(["notice", "critical"]);
+});
+
 test("a standby gets the time of a rollout to connect, unless its path is broken", () => {
   expect(severitiesOf("region down", "Dial Failed", true)).toEqual(["notice", "notice"]);
   for (const code of ["Slow Consumer (Write Deadline)", "Stale Connection", "TLS Handshake Failure"])

@@ -87,7 +87,9 @@ export interface Circumstances {
 /** Returns the severity of a problem. A kind that this version does not know is a warning. */
 export function severityOf(kind: string, circumstances: Circumstances): ProblemSeverity {
   const { isAtStandby, isAboutActive, isOfPair, code = "", lastedMillis } = circumstances;
-  if (isNoticeKind(kind) || (code === NEVER_TRIED && lastedMillis === null)) return "notice";
+  // A sidecar that closes a connection for a change of roles dials again at once.
+  const isFirstAttempt = code === NEVER_TRIED || code === "Standby";
+  if (isNoticeKind(kind) || (isFirstAttempt && lastedMillis === null)) return "notice";
   // The loss of another region's active server is critical only once two checks have found it. In a clean
   // stop, the standby has already taken over, but the report that says so may arrive a second later.
   const isActiveLost = kind === "server down" && isAboutActive && lastedMillis !== null;
