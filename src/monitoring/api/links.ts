@@ -9,6 +9,7 @@ import type { Leaf, LeafRemoteInfo, Leafz } from "./shapes/leafz.ts";
 import type { RemoteFields, TrafficClassFields } from "./shapes/parts.ts";
 import type { Routez } from "./shapes/routez.ts";
 import type { RegionStatus, Statusz } from "./shapes/statusz.ts";
+import type { TrafficVolume } from "./shapes/trafficz.ts";
 import { findingsOf } from "./status.ts";
 
 /** "oneway" is a gateway that is connected in only one direction. "down" means that the connection has closed
@@ -16,11 +17,6 @@ import { findingsOf } from "./status.ts";
 export type LinkHealth = "up" | "oneway" | "connecting" | "down" | "standby" | "off";
 
 export type LinkKind = "gateway" | "route" | "hub" | "spoke";
-
-interface LinkCounts {
-  readonly messages: number;
-  readonly bytes: number;
-}
 
 export interface LinkSummary {
   /** Identifies the link in URLs. Inbound leaf nodes get a new key after each reconnect. */
@@ -44,8 +40,8 @@ export interface LinkSummary {
   readonly nextAttempt: number | null;
   readonly rttMillis: number | null;
   /** Totals since the connections were opened: sent to the peer and received from it. */
-  readonly out: LinkCounts;
-  readonly in: LinkCounts;
+  readonly out: TrafficVolume;
+  readonly in: TrafficVolume;
   /** The bytes sent to another region today and this month (UTC). Only gateways have this field. */
   readonly sent?: { readonly today: Sent; readonly month: Sent };
   readonly pendingBytes: number;
@@ -76,14 +72,26 @@ export const LINK_STATES: Readonly<Record<LinkHealth, string>> = {
   off: "Disabled",
 };
 
-/** The state of a remote that is connected, but whose connection is not listed in the response. */
-const UP_WITHOUT_DETAILS = { state: "up", why: "", since: null, nextAttempt: null } as const;
-
 /** The server's reason for a remote that has not connected yet. */
 export const NEVER_TRIED = "Not Connected Yet";
 
-const NO_COUNTS: LinkCounts = { messages: 0, bytes: 0 };
+const NO_COUNTS: TrafficVolume = { messages: 0, bytes: 0 };
 const NOTHING_SENT: Sent = { wire_bytes: 0, saved_bytes: 0 };
+
+/** A link that is up, and of which nothing else is known. Each kind of link overrides what it knows. */
+const DEFAULTS = {
+  account: "",
+  state: "up",
+  why: "",
+  since: null,
+  nextAttempt: null,
+  rttMillis: null,
+  out: NO_COUNTS,
+  in: NO_COUNTS,
+  pendingBytes: 0,
+  suppressed: 0,
+  reconnects: 0,
+} as const;
 
 /** Returns gateways by name, then leaf node remotes, then inbound leaf nodes. */
 export function linksOf(gatewayz: Gatewayz, leafz: Leafz, regions: readonly RegionStatus[]): LinkSummary[] {
@@ -154,15 +162,14 @@ function gatewayLink(
     month: outbound?.usage.months[now.slice(0, "2026-12".length)] ?? NOTHING_SENT,
   };
   return {
+    ...DEFAULTS,
     key: `gateway:${name}`,
     series: `gateway:${name}`,
     kind: "gateway",
     name,
     cluster: regionOf(name),
-    account: "",
     sent,
     since: timeOf(peer?.connection.start),
-    nextAttempt: null,
     ...gatewayState(name, region, outbound, inbounds.length > 0),
     rttMillis: millisOf((out?.connection ?? inboundConnections[0])?.rtt),
     out:
@@ -253,35 +260,25 @@ function dialState(remote: RemoteFields): Pick<LinkSummary, "state" | "why" | "s
 
 export function remoteLink(remote: LeafRemoteInfo, leaf: Leaf | undefined): LinkSummary {
   const kind = remote.is_spoke ? "hub" : "spoke";
-  const base = leaf === undefined ? null : leafLink(leaf);
+  const own = { key: `remote:${remote.remote}`, kind, reconnects: remote.reconnects } as const;
   const more = facts({
     URLs: remote.urls.join(" "),
     Loops: remote.loops === 0 ? undefined : String(remote.loops),
   });
-  if (base !== null) {
-    return {
-      ...base,
-      key: `remote:${remote.remote}`,
-      kind,
-      reconnects: remote.reconnects,
-      facts: [...base.facts, ...more],
-    };
+  if (leaf !== undefined) {
+    const base = leafLink(leaf);
+    return { ...base, ...own, facts: [...base.facts, ...more] };
   }
   const cluster = remote.remote_cluster ?? remote.name;
   return {
-    key: `remote:${remote.remote}`,
+    ...DEFAULTS,
+    ...own,
     series: `${kind}:${cluster}`,
-    kind,
     name: nameOr(cluster, remote.name),
     cluster: nameOr(cluster, remote.name),
     account: remote.account,
-    ...(remote.state === "connected" ? UP_WITHOUT_DETAILS : dialState(remote)),
-    rttMillis: null,
-    out: NO_COUNTS,
-    in: NO_COUNTS,
-    pendingBytes: 0,
-    suppressed: 0,
-    reconnects: remote.reconnects,
+    // A remote may be connected although the response does not list its connection.
+    ...(remote.state === "connected" ? {} : dialState(remote)),
     facts: more,
   };
 }
@@ -297,6 +294,7 @@ function leafLink(leaf: Leaf): LinkSummary {
   const kind = leaf.is_spoke ? "hub" : "spoke";
   const cluster = leaf.remote_cluster ?? leaf.name;
   return {
+    ...DEFAULTS,
     key: `leaf:${leaf.id}`,
     series: `${kind}:${cluster}`,
     id: leaf.id,
@@ -304,16 +302,11 @@ function leafLink(leaf: Leaf): LinkSummary {
     name: nameOr(leaf.name, leaf.ip),
     cluster: nameOr(cluster, leaf.ip),
     account: leaf.account,
-    state: "up",
-    why: "",
     since: timeOf(leaf.start),
-    nextAttempt: null,
     rttMillis: millisOf(leaf.rtt),
     out: { messages: leaf.out_msgs, bytes: leaf.out_bytes },
     in: { messages: leaf.in_msgs, bytes: leaf.in_bytes },
     pendingBytes: leaf.pending_bytes,
-    suppressed: 0,
-    reconnects: 0,
     trafficClasses: leaf,
     facts: facts({
       Account: leaf.account,
@@ -338,19 +331,12 @@ export function compressionText({ compression, out_compression_ratio: ratio = 1 
   return ratio > 1 ? `${compression}, ${ratio.toFixed(1)} : 1` : compression;
 }
 
-function facts(all: Readonly<Record<string, string | undefined>>): [string, string][] {
-  return Object.entries(all).filter((entry): entry is [string, string] => {
-    return entry[1] !== undefined && entry[1] !== "";
-  });
+/** Returns the pairs of label and text that have a text. */
+export function facts(all: Readonly<Record<string, string | undefined>>): [string, string][] {
+  return Object.entries(all).filter((entry): entry is [string, string] => Boolean(entry[1]));
 }
 
-const ROUTE = {
-  kind: "route",
-  cluster: "this cluster",
-  account: "",
-  suppressed: 0,
-  reconnects: 0,
-} as const;
+const ROUTE = { ...DEFAULTS, kind: "route", cluster: "this cluster" } as const;
 
 /** Returns a link for each other server of the cluster, including those that /statusz lists as missing. */
 export function routeLinks(
@@ -371,11 +357,6 @@ export function routeLinks(
       state: "down",
       why: findingsOf(status).find(({ about, reported }) => about === name && !reported)?.reason ?? "",
       since: timeOf(since),
-      nextAttempt: null,
-      rttMillis: null,
-      out: NO_COUNTS,
-      in: NO_COUNTS,
-      pendingBytes: 0,
       facts: [["Host", host]],
     }),
   );
@@ -393,10 +374,7 @@ function routeLink(connections: Routez["routes"]): LinkSummary {
     key: `route:${first.remote_name}`,
     series: `route:${first.remote_name}`,
     name: nameOr(first.remote_name, first.ip),
-    state: "up",
-    why: "",
     since: timeOf(first.start),
-    nextAttempt: null,
     rttMillis: millisOf(first.rtt),
     out: { messages: sum(({ out_msgs }) => out_msgs), bytes: sum(({ out_bytes }) => out_bytes) },
     in: { messages: sum(({ in_msgs }) => in_msgs), bytes: sum(({ in_bytes }) => in_bytes) },

@@ -3,7 +3,7 @@
 import type { JSX } from "preact";
 import { useEffect } from "preact/hooks";
 import { bytes, count, duration, many, millisOf } from "../api/format.ts";
-import { busiestOf, LINK_KINDS, LINK_STATES, type LinkSummary } from "../api/links.ts";
+import { busiestOf, facts, LINK_KINDS, LINK_STATES, type LinkSummary } from "../api/links.ts";
 import type { TunneledConnection } from "../api/shapes/gatewayz.ts";
 import type { TrafficClassDrop, TrafficClassFields } from "../api/shapes/parts.ts";
 import { AccountsPanel } from "./accounts.tsx";
@@ -110,31 +110,21 @@ function LinkView({ link, now }: { link: LinkSummary; now: number }): JSX.Elemen
 
 function factsOf(link: LinkSummary, now: number): (readonly [string, string])[] {
   const { since, nextAttempt, state } = link;
-  const isLossy = (link.trafficClasses?.traffic_class_drops ?? []).length > 0;
+  const dropped = link.trafficClasses?.traffic_class_drops?.length ? ", dropped ones included" : "";
   const isUp = state === "up" || state === "oneway";
-  return [
-    ["Round trip", duration(link.rttMillis)],
-    [
-      "Sent",
-      `${many(link.out.messages, "message")}, ${bytes(link.out.bytes)}${isLossy ? ", dropped ones included" : ""}`,
-    ],
-    ["Received", `${many(link.in.messages, "message")}, ${bytes(link.in.bytes)}`],
-    ...(since === null
-      ? []
-      : [
-          [
-            isUp ? "Since" : "Down since",
-            `${clock(since, now)} (${duration(Math.max(0, now - since))})`,
-          ] as const,
-        ]),
-    ...(nextAttempt === null ? [] : [["Next attempt", clock(nextAttempt, now)] as const]),
-    ["Reconnects", String(link.reconnects)],
-    ["Pending", bytes(link.pendingBytes)],
-    ...(link.kind === "gateway" && link.tunneled === undefined
-      ? [["Suppressed", many(link.suppressed, "message")] as const]
-      : []),
-    ...link.facts,
-  ];
+  const hasSuppressed = link.kind === "gateway" && link.tunneled === undefined;
+  const common = facts({
+    "Round trip": duration(link.rttMillis),
+    Sent: `${many(link.out.messages, "message")}, ${bytes(link.out.bytes)}${dropped}`,
+    Received: `${many(link.in.messages, "message")}, ${bytes(link.in.bytes)}`,
+    [isUp ? "Since" : "Down since"]:
+      since === null ? "" : `${clock(since, now)} (${duration(Math.max(0, now - since))})`,
+    "Next attempt": nextAttempt === null ? "" : clock(nextAttempt, now),
+    Reconnects: String(link.reconnects),
+    Pending: bytes(link.pendingBytes),
+    Suppressed: hasSuppressed ? many(link.suppressed, "message") : "",
+  });
+  return [...common, ...link.facts];
 }
 
 const TUNNELED: readonly Column<TunneledConnection>[] = [
