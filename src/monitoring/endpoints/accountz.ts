@@ -3,13 +3,12 @@
 import type { Core } from "../../server/router-core.ts";
 import type { AccountDetail, Accountz } from "../api/shapes/clients.ts";
 import { declared, type OptionValue, text } from "../query/options.ts";
-import { pick } from "../query/pick.ts";
 import { QueryError } from "../query/query.ts";
 import { head } from "../query/response.ts";
 import type { Sliced } from "../query/slices.ts";
 import type { RouterSource } from "../query/source.ts";
 import { accountFields, nameTag } from "./account-jwt.ts";
-import { isPaged, listingOptions, selectionOf } from "./listing.ts";
+import { listingOptions, pageOf } from "./listing.ts";
 import { countSubscriptions, sublistStats } from "./subsz.ts";
 
 const ORDERS = { name: (name: string) => name };
@@ -31,9 +30,8 @@ export function* accountz(source: RouterSource, { account, listing }: AccountzOp
   const fields = { ...head(source), system_account: system };
   if (account === "") {
     const names = [...core.users.own].map((id) => core.accounts.text(id));
-    const selection = selectionOf(listing, ORDERS, (name) => [name]);
-    const { items, total } = yield* pick(names, selection);
-    return { ...fields, accounts: items, ...(items.length < total || isPaged(listing) ? { total } : {}) };
+    const { items, total, hasTotal } = yield* pageOf(names, listing, ORDERS, (name) => [name]);
+    return { ...fields, accounts: items, ...(hasTotal ? { total } : {}) };
   }
   return { ...fields, account_detail: accountDetail(core, account) };
 }

@@ -9,12 +9,11 @@ import type { Core } from "../../server/router-core.ts";
 import type { AccountStat, Accstatz, DataStatsByKind } from "../api/shapes/clients.ts";
 import { linkAccounts, totalsOfAccount } from "../query/account-totals.ts";
 import { declared, flag, type OptionValue, texts } from "../query/options.ts";
-import { pick } from "../query/pick.ts";
 import { head } from "../query/response.ts";
 import { forEachInSlices, rowsOf, type Sliced } from "../query/slices.ts";
 import type { MonitorSource } from "../query/source.ts";
 import { linkedLeafs } from "./connection.ts";
-import { isPaged, listingOptions, selectionOf, WHOLE } from "./listing.ts";
+import { listingOptions, pageOf, WHOLE } from "./listing.ts";
 
 type Named = readonly [name: string, id: number, connected: Connected];
 
@@ -45,8 +44,7 @@ export function* accstatz(
   const wanted = new Set(accounts);
   const { named, traffic } = yield* core.isTunnel ? tunneledAccounts(core) : ownAccounts(core, unused);
   const used = named.filter(([name]) => wanted.size === 0 || wanted.has(name));
-  const selection = selectionOf(listing, ORDERS, ([name]) => [name]);
-  const { items, total } = yield* pick(used, selection);
+  const { items, total, hasTotal } = yield* pageOf(used, listing, ORDERS, ([name]) => [name]);
   const account_statz = yield* rowsOf(items, ([name, id, { clients, leafs, subscriptions }]) => ({
     acc: name,
     name,
@@ -56,7 +54,7 @@ export function* accstatz(
     num_subscriptions: subscriptions,
     ...trafficFields(traffic, id),
   }));
-  return { ...head(source), account_statz, ...(items.length < total || isPaged(listing) ? { total } : {}) };
+  return { ...head(source), account_statz, ...(hasTotal ? { total } : {}) };
 }
 
 interface Accounts {

@@ -22,11 +22,10 @@ import type {
   TransitionFields,
 } from "../api/shapes/gatewayz.ts";
 import type { SubjectFields, SubscriptionDetail } from "../api/shapes/parts.ts";
-import { pick } from "../query/pick.ts";
 import type { Subs } from "../query/query.ts";
 import { type ListLimits, omitEmpty } from "../query/response.ts";
 import { Pace, type Sliced } from "../query/slices.ts";
-import { isPaged, type Listing, type Orders, selectionOf } from "./listing.ts";
+import { type Listing, type Orders, pageOf } from "./listing.ts";
 import { type SubjectLine, type SubjectOptions, SubjectPage } from "./subject-list.ts";
 import { usageFields } from "./usage.ts";
 
@@ -57,15 +56,10 @@ export function* accountFields(
   options: AccountOptions,
   limits: ListLimits,
 ): Sliced<GatewayAccounts> {
-  const { listing } = options;
-  const selection = selectionOf(listing, ACCOUNT_ORDERS, ([name]) => [name]);
-  const order = [...selection.order, ACCOUNT_ORDERS.name];
-  const { items, total } = yield* pick(chosen(core, session.accounts, options.account), {
-    ...selection,
-    order,
-  });
+  const all = chosen(core, session.accounts, options.account);
+  const page = yield* pageOf(all, options.listing, ACCOUNT_ORDERS, ([name]) => [name], [ACCOUNT_ORDERS.name]);
   const accounts: GatewayAccountInfo[] = [];
-  for (const [name, state] of items) {
+  for (const [name, state] of page.items) {
     yield;
     accounts.push(
       session instanceof GatewayOutbound
@@ -73,7 +67,7 @@ export function* accountFields(
         : inboundAccount(core, name, state as InboundAccount),
     );
   }
-  const totalField = isPaged(listing) || items.length < total ? { accounts_total: total } : {};
+  const totalField = page.hasTotal ? { accounts_total: page.total } : {};
   return accounts.length === 0 ? totalField : { accounts, ...totalField };
 }
 

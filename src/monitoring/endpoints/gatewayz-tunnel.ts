@@ -20,7 +20,6 @@ import type {
 } from "../api/shapes/gatewayz.ts";
 import type { RemoteFields } from "../api/shapes/parts.ts";
 import { type LinkAccount, linkAccounts, totalsOfAccount } from "../query/account-totals.ts";
-import { pick } from "../query/pick.ts";
 import { remoteFields, remoteHistory } from "../query/remote.ts";
 import { omitEmpty } from "../query/response.ts";
 import { forEachInSlices, rowsOf, type Sliced } from "../query/slices.ts";
@@ -28,7 +27,7 @@ import type { MonitorSource } from "../query/source.ts";
 import { serverNameOf, sumOf } from "../status/tunnel-status.ts";
 import { gatewayFields, noConnection, trafficClassFields, trafficFields } from "./connection.ts";
 import { type AccountOptions, modeFields, transitionFields } from "./gatewayz-accounts.ts";
-import { isPaged, type Orders, selectionOf } from "./listing.ts";
+import { type Orders, pageOf } from "./listing.ts";
 import { usageFields } from "./usage.ts";
 
 interface Options extends AccountOptions {
@@ -152,10 +151,9 @@ function* accountPage(core: AnyCore, all: readonly LinkAccount[], options: Optio
     if (["", each.account].includes(options.account))
       summed.push({ ...each, ...totalsOfAccount(core, each) });
   });
-  const selection = selectionOf(options.listing, ORDERS, ({ account }) => [account]);
-  const { items, total } = yield* pick(summed, { ...selection, order: [...selection.order, ORDERS.name] });
-  const accounts = yield* rowsOf(items, (each) => accountEntry(core, each, options));
-  const totalField = isPaged(options.listing) || items.length < total ? { accounts_total: total } : {};
+  const page = yield* pageOf(summed, options.listing, ORDERS, ({ account }) => [account], [ORDERS.name]);
+  const accounts = yield* rowsOf(page.items, (each) => accountEntry(core, each, options));
+  const totalField = page.hasTotal ? { accounts_total: page.total } : {};
   return accounts.length === 0 ? totalField : { accounts, ...totalField };
 }
 

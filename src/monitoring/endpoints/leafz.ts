@@ -14,7 +14,6 @@ import type { Core } from "../../server/router-core.ts";
 import { LinkTotals, leafKey } from "../../server/statistics/totals.ts";
 import type { Leaf, LeafPeer, LeafRemoteInfo, Leafz } from "../api/shapes/leafz.ts";
 import { declared, flag, type Option, type OptionValue, text, uint } from "../query/options.ts";
-import { pick } from "../query/pick.ts";
 import { remoteFields, remoteHistory } from "../query/remote.ts";
 import { head, ListLimits, omitEmpty } from "../query/response.ts";
 import { rowsOf, type Sliced } from "../query/slices.ts";
@@ -29,7 +28,7 @@ import {
   trafficFields,
   wireFields,
 } from "./connection.ts";
-import { isPaged, listingOptions, type Orders, selectionOf } from "./listing.ts";
+import { isPaged, listingOptions, type Orders, pageOf } from "./listing.ts";
 import { type PeerSubjects, peerSubjects } from "./peer-subjects.ts";
 import { SUBJECT_OPTIONS } from "./subject-list.ts";
 
@@ -84,7 +83,7 @@ export function* leafz(source: RouterSource, options: LeafzOptions): Sliced<Leaf
   const { account, listing, subjects } = options;
   const links = chosenLinks(core, options);
   const namesOf = ({ link: { peer }, account: name }: Named) => [peer.serverName, name, peer.cluster];
-  const page = yield* pick(links, selectionOf(listing, ORDERS, namesOf));
+  const page = yield* pageOf(links, listing, ORDERS, namesOf);
   const shown = page.items.map(({ link }) => link);
   const lists = options.subs ? yield* peerSubjects(core, shown, subjects, new ListLimits()) : null;
   const loops = loopsByPeer(core);

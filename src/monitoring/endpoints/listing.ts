@@ -2,9 +2,11 @@
 // response is the same as nats-server's.
 
 import { declared, int, type Option, parsed, text } from "../query/options.ts";
-import type { Selection, SortKey } from "../query/pick.ts";
+import type { SortKey } from "../query/pick.ts";
+import { type Picked, pick } from "../query/pick.ts";
 import { QueryError } from "../query/query.ts";
 import { LIST_MAX } from "../query/response.ts";
+import type { Sliced } from "../query/slices.ts";
 
 export interface Listing<Order extends string> {
   /** "" keeps nats-server's order. */
@@ -43,18 +45,21 @@ export function isPaged({ sort, filter, offset, limit }: Listing<string>): boole
   return sort !== "" || filter !== "" || offset > 0 || limit > 0;
 }
 
-/**
- * Converts listing options into a Selection for `pick`. The filter searches the strings that `names` returns.
- */
-export function selectionOf<T, Order extends string>(
-  { sort, filter, offset, limit }: Listing<Order>,
+/** Picks the page that `listing` asks for. The filter searches the strings that `names` returns, and `ties`
+ *  orders equal entries. `hasTotal` is true if the list is paged or cut, so the response needs the total. */
+export function* pageOf<T, Order extends string>(
+  all: Iterable<T>,
+  listing: Listing<Order>,
   orders: Orders<T, Order>,
   names: (item: T) => readonly string[],
-): Selection<T> {
-  return {
+  ties: readonly SortKey<T>[] = [],
+): Sliced<Picked<T> & { readonly hasTotal: boolean }> {
+  const { sort, filter, offset, limit } = listing;
+  const { items, total } = yield* pick(all, {
     wanted: (item) => filter === "" || names(item).some((name) => name.toLowerCase().includes(filter)),
-    order: sort === "" ? [] : [orders[sort]],
+    order: sort === "" ? ties : [orders[sort], ...ties],
     offset,
     limit: limit === 0 ? LIST_MAX : Math.min(limit, LIST_MAX),
-  };
+  });
+  return { items, total, hasTotal: isPaged(listing) || items.length < total };
 }
