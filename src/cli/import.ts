@@ -217,14 +217,11 @@ function hostOf(path: string): string {
 function passwordMaker(): MakePassword {
   const random = new SystemRandom();
   const logins = new Map<string, ReturnType<MakePassword>>();
-  return (account) => {
-    if (!logins.has(account)) {
+  return (account) =>
+    logins.getOrInsertComputed(account, () => {
       const password = base62(random, PASSWORD_CHARACTERS);
-      const hash = Bun.password.hashSync(password, { algorithm: "bcrypt", cost: HASH_COST });
-      logins.set(account, { password, hash });
-    }
-    return logins.get(account)!;
-  };
+      return { password, hash: Bun.password.hashSync(password, { algorithm: "bcrypt", cost: HASH_COST }) };
+    });
 }
 
 function regionOf(word: string) {

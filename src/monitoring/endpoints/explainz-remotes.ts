@@ -241,12 +241,8 @@ export class Patterns {
   readonly #by = new Map<number, { readonly isLeaf: boolean; readonly texts: Set<string> }>();
 
   add(owner: number, isLeaf: boolean, pattern: string): void {
-    let known = this.#by.get(owner);
-    if (known === undefined) {
-      known = { isLeaf, texts: new Set() };
-      this.#by.set(owner, known);
-    }
-    if (known.texts.size < PATTERNS_MAX) known.texts.add(pattern);
+    const { texts } = this.#by.getOrInsertComputed(owner, () => ({ isLeaf, texts: new Set() }));
+    if (texts.size < PATTERNS_MAX) texts.add(pattern);
   }
 
   /** Returns a connection's matching patterns. A queue subscription's pattern is followed by a space and the

@@ -168,31 +168,27 @@ function* subjectLists(
   const page = new SubjectPage(subjects);
   const lines: SubjectLine[] = [];
   const { store } = core;
-  const cursor = store.cursor(state.account);
+  using cursor = store.cursor(state.account);
   const pace = new Pace();
   let isTruncated = false;
-  try {
-    for (let seen = 0, lastLength = 0; seen < wanted && !isTruncated; ) {
-      if (pace.isOver(lastLength)) yield;
-      lastLength = 0;
-      const node = cursor.next(); // Valid until the next yield.
-      if (node === 0) break;
-      isTruncated = !page.visit() || !limits.visit();
-      const queues = isTruncated ? [] : queuesOf(core, node, session.id);
-      if (queues.length === 0) continue;
-      seen += queues.length;
-      const subject = store.subjectText(node);
-      lastLength = subject.length;
-      if (!page.matches(subject)) continue;
-      for (const queue of queues) {
-        if (page.addMatch() && limits.line()) {
-          lines.push(subs === "list" ? subject : detail(core, session, subject, queue));
-        }
+  for (let seen = 0, lastLength = 0; seen < wanted && !isTruncated; ) {
+    if (pace.isOver(lastLength)) yield;
+    lastLength = 0;
+    const node = cursor.next(); // Valid until the next yield.
+    if (node === 0) break;
+    isTruncated = !page.visit() || !limits.visit();
+    const queues = isTruncated ? [] : queuesOf(core, node, session.id);
+    if (queues.length === 0) continue;
+    seen += queues.length;
+    const subject = store.subjectText(node);
+    lastLength = subject.length;
+    if (!page.matches(subject)) continue;
+    for (const queue of queues) {
+      if (page.addMatch() && limits.line()) {
+        lines.push(subs === "list" ? subject : detail(core, session, subject, queue));
       }
-      isTruncated = limits.truncated;
     }
-  } finally {
-    cursor.close();
+    isTruncated = limits.truncated;
   }
   return page.fields(lines, subs, isTruncated || limits.truncated);
 }

@@ -117,9 +117,7 @@ class GatewayView {
       const { gateway, ready } = session;
       if (!ready || session.disconnectedAt !== NEVER || !isSelected(gateway, this.options)) continue;
       const entry = this.#inbound(session, yield* this.#accountsOf(session));
-      const list = byName.get(gateway);
-      if (list === undefined) byName.set(gateway, [entry]);
-      else list.push(entry);
+      byName.getOrInsert(gateway, []).push(entry);
     }
     return Object.fromEntries([...byName].sort(([a], [b]) => (a < b ? -1 : 1)));
   }

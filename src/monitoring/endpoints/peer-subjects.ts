@@ -92,26 +92,22 @@ function* collect(
   lists: ReadonlyMap<number, PeerSubjects>,
   limits: ScanLimits,
 ): Sliced<void> {
-  const cursor = core.store.cursor(account);
+  using cursor = core.store.cursor(account);
   const pace = new Pace();
-  try {
-    let left = wanted;
-    while (left > 0) {
-      const node = cursor.next(); // Valid until the next yield.
-      if (node === 0 || !limits.visit()) return;
-      const peers = peersOf(core, node, limits);
-      const subject = peers.length === 0 ? "" : core.store.subjectText(node);
+  let left = wanted;
+  while (left > 0) {
+    const node = cursor.next(); // Valid until the next yield.
+    if (node === 0 || !limits.visit()) return;
+    const peers = peersOf(core, node, limits);
+    const subject = peers.length === 0 ? "" : core.store.subjectText(node);
+    if (pace.isOver(subject.length)) yield;
+    for (const peer of peers) {
+      const list = lists.get(peer);
+      if (list === undefined) continue; // A closing connection's rows are removed gradually.
+      if (!list.add(subject, limits)) return;
+      left--;
       if (pace.isOver(subject.length)) yield;
-      for (const peer of peers) {
-        const list = lists.get(peer);
-        if (list === undefined) continue; // A closing connection's rows are removed gradually.
-        if (!list.add(subject, limits)) return;
-        left--;
-        if (pace.isOver(subject.length)) yield;
-      }
     }
-  } finally {
-    cursor.close();
   }
 }
 

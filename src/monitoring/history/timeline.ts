@@ -31,8 +31,7 @@ export class Timeline {
 
   add(source: EventOrigin, given: TimelineEvent): void {
     const event = { ...given, text: truncated(given.text), cause: truncated(given.cause) };
-    const ring = this.#rings.get(source) ?? new Ring<Entry>(EVENTS_MAX);
-    this.#rings.set(source, ring);
+    const ring = this.#rings.getOrInsertComputed(source, () => new Ring(EVENTS_MAX));
     const isRepeated = ({ event: { at, text, cause } }: Entry): boolean =>
       event.at - at < REPEAT_MILLIS && text === event.text && cause === event.cause;
     const earlier = event.kind === "closed" ? ring.toArray().findLast(isRepeated) : undefined;

@@ -21,10 +21,7 @@ export const LEAF_SERIES_MAX = 1_000;
 export function* scrapeLeafs(scrape: MetricsWriter, core: Core, past: PastTraffic): Sliced<void> {
   const links = new Map<string, LeafSession[]>();
   yield* forEachInSlices(core.leafs?.all ?? [], (session) => {
-    if (!session.wasReady) return;
-    const known = links.get(leafKey(session));
-    if (known === undefined) links.set(leafKey(session), [session]);
-    else known.push(session);
+    if (session.wasReady) links.getOrInsert(leafKey(session), []).push(session);
   });
   for (const key of past.leafs.keys()) if (!links.has(key)) links.set(key, []);
   const shown = [...links].slice(0, LEAF_SERIES_MAX);
@@ -112,9 +109,7 @@ export function scrapeRoutes(scrape: MetricsWriter, core: Core, past: PastTraffi
   for (const [server, totals] of past.routes) servers.set(server, new LinkTotals(totals));
   for (const session of core.routes.all) {
     if (!session.ready) continue;
-    const totals = servers.get(session.peer.serverName) ?? new LinkTotals();
-    servers.set(session.peer.serverName, totals);
-    totals.add(session);
+    servers.getOrInsertComputed(session.peer.serverName, () => new LinkTotals()).add(session);
   }
   for (const [server, totals] of [...servers].slice(0, LEAF_SERIES_MAX))
     scrapeCompression(scrape, "isthmus_route_compression_bytes_total", labelsOf({ server }), totals);

@@ -84,7 +84,7 @@ function* countRows(
   fits: (pattern: Uint8Array) => boolean,
 ): Sliced<number> {
   const { store, queues } = core;
-  const cursor = store.cursor(account);
+  using cursor = store.cursor(account);
   const pace = new Pace();
   let count = 0;
   while (!cursor.isDone) {
@@ -100,6 +100,5 @@ function* countRows(
       count += store.groupCount(at);
     }
   }
-  cursor.close();
   return count;
 }

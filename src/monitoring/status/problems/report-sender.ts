@@ -137,8 +137,7 @@ export class ReportSender {
 
   #reported(rules: RemoteRuleOptions | null): ReportedRule[] | null {
     if (rules === null) return [];
-    if (!this.#rules.has(rules)) this.#rules.set(rules, reportedRules(rules));
-    return this.#rules.get(rules) ?? null;
+    return this.#rules.getOrInsertComputed(rules, reportedRules);
   }
 
   /**

@@ -23,8 +23,7 @@ export function* folded(all: Iterable<Row>): Sliced<Row[]> {
   for (const [index, row] of rows.entries()) {
     const entry = { row, tokens: row.pattern.split(".") };
     const key = `${groupKeyOf(row)}\n${entry.tokens.length}`;
-    if (groups.has(key)) groups.get(key)!.push(entry);
-    else groups.set(key, [entry]);
+    groups.getOrInsert(key, []).push(entry);
     if (index % ROWS_AT_ONCE === 0) yield;
   }
   for (const entries of groups.values())
