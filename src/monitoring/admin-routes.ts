@@ -2,9 +2,9 @@
 // response.
 
 import { bytesOf } from "../lib/bytes.ts";
-import type { Millis } from "../lib/clock.ts";
 import type { Level } from "../lib/log.ts";
 import { isValidSubject } from "../protocol/subject/subject.ts";
+import type { TapOptions } from "../server/tap.ts";
 import type { Dismissal } from "./api/shapes/superclusterz.ts";
 import { Query } from "./query/query.ts";
 import type { Sliced } from "./query/slices.ts";
@@ -42,14 +42,7 @@ export interface AdminActions {
   superCluster(): Pick<SuperClusterMonitor, "dismiss" | "retire"> | null;
 }
 
-export interface TapRequest {
-  readonly link: string;
-  /** null selects all accounts. */
-  readonly account: string | null;
-  readonly subject: string | null;
-  readonly limit: number;
-  readonly ratePerSecond: number;
-  readonly millis: Millis;
+export interface TapRequest extends TapOptions {
   readonly payload: boolean;
 }
 

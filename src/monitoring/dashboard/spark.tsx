@@ -1,6 +1,7 @@
 // A small line chart without axes that shows the recent history of a value.
 
 import type { JSX } from "preact";
+import type { Line } from "./chart.tsx";
 
 const WIDTH = 120;
 const HEIGHT = 26;
@@ -8,12 +9,7 @@ const HEIGHT = 26;
 const SPARK_SAMPLES = 60;
 const STEP = WIDTH / (SPARK_SAMPLES - 1);
 
-interface Line {
-  readonly values: readonly (number | null)[];
-  readonly of: "out" | "in";
-}
-
-export function Spark({ lines }: { lines: readonly Line[] }): JSX.Element {
+export function Spark({ lines }: { lines: readonly Omit<Line, "title">[] }): JSX.Element {
   const shown = lines.map(({ values, of }) => ({ values: values.slice(-SPARK_SAMPLES), of }));
   const top = Math.max(1e-9, ...shown.flatMap(({ values }) => values.map((value) => value ?? 0)));
   return (

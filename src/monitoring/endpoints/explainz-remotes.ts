@@ -174,13 +174,7 @@ export function explainedRegion(
 }
 
 interface ReportedCause {
-  readonly reason:
-    | "cluster-down"
-    | "login-refused"
-    | "unknown-account"
-    | "account-differs"
-    | "refused-there"
-    | "cause-unknown";
+  readonly reason: Reason;
   /** If the cause is an outage of the region's connection to its cluster, the close reason; otherwise "". */
   readonly code: string;
 }

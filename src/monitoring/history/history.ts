@@ -11,7 +11,6 @@ import type { Problem } from "../api/shapes/servers.ts";
 import { findingsOf } from "../api/status.ts";
 import { statusOf } from "../endpoints/statusz.ts";
 import type { Sliced } from "../query/slices.ts";
-import type { HistorySource } from "../query/source.ts";
 import { keyOfEntry } from "../status/problems/all-regions.ts";
 import { TrafficPeriods } from "../status/traffic/periods.ts";
 import { closedEvents, modeEvents } from "./connection-events.ts";
@@ -19,7 +18,8 @@ import { StatusEvents } from "./status-events.ts";
 import { listText, Timeline } from "./timeline.ts";
 import { TrafficHistory } from "./traffic.ts";
 
-export class History implements HistorySource {
+export class History {
+  /** The traffic by subject; null if it is not counted. */
   readonly subjects: TrafficPeriods | null;
   /** Tracks how long each entry of /statusz has lasted across the samples. */
   readonly lasting = new Lasting();
@@ -65,11 +65,13 @@ export class History implements HistorySource {
     }
   }
 
+  /** The last samples of the series `key`, or of all series if `key` is "". */
   traffic(key: string, samples: number): Pick<Historyz, "at" | "series"> {
     const { times, series } = this.#traffic.read(key, samples);
     return { at: times.map((at) => Math.round(dateOf(this.core.environment.clock, at) / 1_000)), series };
   }
 
+  /** Newest first. */
   events(): ServerEvent[] {
     return this.#timeline.read(this.core.environment.clock);
   }

@@ -1,15 +1,12 @@
 // The interfaces through which monitoring reads the core, the configuration in use, and the process's state.
 
-import type { Running } from "../../config/running.ts";
 import type { BoundAddress } from "../../config/schema/address.ts";
 import type { Session } from "../../connection/session/session.ts";
-import type { Lasting } from "../../lib/lasting.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import type { Core } from "../../server/router-core.ts";
-import type { Historyz, ServerEvent } from "../api/shapes/history.ts";
+import type { History } from "../history/history.ts";
 import type { IncidentLog } from "../status/incidents/incident-log.ts";
-import type { SelfCheckResults } from "../status/problems/process.ts";
-import type { TrafficPeriods } from "../status/traffic/periods.ts";
+import type { ProblemSource } from "../status/problems/problems.ts";
 import type { SuperClusterMonitor } from "../super-cluster/super-cluster.ts";
 
 /** Resource usage of the process. */
@@ -38,29 +35,12 @@ export interface PeerCertificate {
   readonly digest: string;
 }
 
-/** The recorded traffic and events of this server; see monitoring/history. */
-export interface HistorySource {
-  /** The last samples of the series `key`, or of all series if `key` is "". */
-  traffic(key: string, samples: number): Pick<Historyz, "at" | "series">;
-  /** The traffic by subject; null if it is not counted. */
-  readonly subjects: TrafficPeriods | null;
-  /** Newest first. */
-  events(): readonly ServerEvent[];
-}
-
-export interface MonitorSource<Of extends AnyCore = AnyCore> {
+export interface MonitorSource<Of extends AnyCore = AnyCore> extends ProblemSource {
   readonly core: Of;
-  readonly history: HistorySource;
+  readonly history: History;
   readonly incidents: IncidentLog;
-  /**
-   * Tracks how long each entry of /statusz has lasted across the periodic checks. Absent if there are no such
-   * checks; no entry then counts as lasting.
-   */
-  readonly lasting?: Lasting;
-  readonly selfChecks?: SelfCheckResults;
   /** Present only in a tunnel. */
   readonly superCluster?: SuperClusterMonitor | null;
-  running(): Running;
   process(): ProcessFigures;
   /** Why connections are not accepted; null when all listeners accept. */
   notReady(): string | null;

@@ -1,7 +1,7 @@
 // The shape of /superclusterz, which a tunnel builds by querying all servers of the super-cluster. An unknown
 // figure is absent, never 0.
 
-import type { Delivery, DeliveryState, Hop } from "./delivery.ts";
+import type { Delivery, DeliveryState } from "./delivery.ts";
 import type { Statusz } from "./statusz.ts";
 
 export interface Superclusterz extends Pick<Statusz, "problems" | "notices" | "losses" | "denied"> {
@@ -50,17 +50,12 @@ export interface SuperClusterServer {
   readonly totals: SuperClusterTotals;
 }
 
-export interface SuperClusterLink {
+export interface SuperClusterLink extends Omit<Delivery, "to_server" | "state"> {
   readonly from: string;
-  readonly to: string;
-  /** The state of the link's worst connection, which the next four fields also describe. It is "unknown" if
+  /** The state of the link's worst connection, which the hop and the times also describe. It is "unknown" if
    *  no tunnel in `from` responded. It is also "unknown" instead of "in time" while a server in `from` is
    *  missing. */
   readonly state: DeliveryState | "unknown";
-  readonly hop?: Hop;
-  readonly delay_ms?: number;
-  readonly rtt_ms?: number;
-  readonly last_arrival_ms?: number;
   readonly totals: SuperClusterTotals;
   /** The servers in `from` whose traffic, or recent traffic, is not included in `totals`, because they do not
    *  respond or their connection passes through no tunnel. */
