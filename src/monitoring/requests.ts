@@ -19,7 +19,6 @@ import {
   SUPER_CLUSTER_TRAFFIC_OPTIONS,
   SUPERCLUSTERZ_OPTIONS,
   superClusterTraffic,
-  superclusterz,
 } from "./endpoints/superclusterz.ts";
 import { TRAFFICZ_OPTIONS, trafficz } from "./endpoints/trafficz.ts";
 import {
@@ -97,7 +96,9 @@ const NO_LEAFS = { leafnodes: 0, leafs: [], remotes: [] };
 export const REQUESTS: readonly MonitorRequest[] = [
   endpoint({ path: "/" }, NO_OPTIONS, (_source, _options, { listener }) => indexPage(listener.basePath)),
   endpoint({ path: "/statusz", title: "Regions and problems" }, NO_OPTIONS, statusz),
-  superClusterEndpoint("/superclusterz", SUPERCLUSTERZ_OPTIONS, superclusterz),
+  superClusterEndpoint("/superclusterz", SUPERCLUSTERZ_OPTIONS, (monitor, { price }) =>
+    monitor.status(price),
+  ),
   superClusterEndpoint("/superclusterz/traffic", SUPER_CLUSTER_TRAFFIC_OPTIONS, superClusterTraffic),
   endpoint(
     { path: "/varz", title: "General", server: "VARZ" },

@@ -26,10 +26,10 @@ export function many(value: number, thing: string): string {
   return `${count(value)} ${thing}${value === 1 ? "" : "s"}`;
 }
 
-/** Lists the first few names: "a, b, c and 4 more". */
-export function namesText(names: readonly string[], shownMax = 3): string {
-  const more = names.length - shownMax;
-  return names.slice(0, shownMax).join(", ") + (more > 0 ? ` and ${more} more` : "");
+/** Lists the first few names: "a, b, c and 4 more". `total` is needed if `names` has only some of them. */
+export function namesText(names: readonly string[], shownMax = 3, total = names.length): string {
+  const shown = names.slice(0, shownMax);
+  return shown.join(", ") + (total > shown.length ? ` and ${total - shown.length} more` : "");
 }
 
 /** Formats bytes with three significant digits, in powers of 1000: "1.23 kB". */
@@ -49,8 +49,8 @@ export function sentText(sent: Sent | undefined): string {
 }
 
 /** Formats the share of bytes that compression has saved, such as "81 %". Returns "" if it saved nothing. */
-export function savedText(sent: Sent | undefined): string {
-  if (sent === undefined || sent.saved_bytes <= 0) return "";
+export function savedText(sent: Sent): string {
+  if (sent.saved_bytes <= 0) return "";
   return `${Math.floor((100 * sent.saved_bytes) / (sent.saved_bytes + sent.wire_bytes))} %`;
 }
 

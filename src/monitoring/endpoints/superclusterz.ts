@@ -1,6 +1,5 @@
 // /superclusterz and /superclusterz/traffic, for which a tunnel queries all servers of the super-cluster.
 
-import type { Superclusterz } from "../api/shapes/superclusterz.ts";
 import type { Trafficz } from "../api/shapes/trafficz.ts";
 import { declared, type OptionValue, parsed, text } from "../query/options.ts";
 import { QueryError } from "../query/query.ts";
@@ -15,13 +14,6 @@ const price = parsed(text("price"), (given) => {
 
 export const SUPERCLUSTERZ_OPTIONS = declared({ price });
 export const SUPER_CLUSTER_TRAFFIC_OPTIONS = declared({ ...TRAFFIC_FILTERS, price, server: text("server") });
-
-export function superclusterz(
-  superCluster: SuperClusterMonitor,
-  options: OptionValue<typeof SUPERCLUSTERZ_OPTIONS>,
-): Promise<Superclusterz> {
-  return superCluster.status(options.price);
-}
 
 export function superClusterTraffic(
   superCluster: SuperClusterMonitor,

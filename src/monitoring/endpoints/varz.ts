@@ -12,6 +12,7 @@ import type { Totals } from "../../server/statistics/totals.ts";
 import type { CountsByKind, Varz } from "../api/shapes/servers.ts";
 import { type JsonObject, omitEmpty } from "../query/response.ts";
 import type { MonitorListener, MonitorSource } from "../query/source.ts";
+import { sumOf } from "../status/tunnel-status.ts";
 import { linkedLeafs } from "./connection.ts";
 import { countSubscriptions } from "./subsz.ts";
 
@@ -240,14 +241,10 @@ function traffic(core: AnyCore, { all, clients }: Totals, { fastMessages }: Rout
     in_client_bytes: clients[Count.InBytes]!,
     out_client_msgs: clients[Count.OutMessages]!,
     out_client_bytes: clients[Count.OutBytes]!,
-    slow_consumers: totalOf(slowConsumers),
-    stale_connections: totalOf(staleConnections),
+    slow_consumers: sumOf(Object.values(slowConsumers)),
+    stale_connections: sumOf(Object.values(staleConnections)),
     stalled_clients: 0,
   };
-}
-
-function totalOf({ clients, routes, gateways, leafs }: CountsByKind): number {
-  return clients + routes + gateways + leafs;
 }
 
 function byKind({ clients, routes, gateways, leafs }: CountsByKind): CountsByKind {

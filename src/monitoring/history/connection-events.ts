@@ -6,8 +6,9 @@ import { KIND_WORDS, Kind } from "../../connection/session/kind.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { AnyCore } from "../../server/any-core.ts";
+import { namesText } from "../api/format.ts";
 import { nameOr } from "../api/links.ts";
-import { listText, type TimelineEvent } from "./timeline.ts";
+import type { TimelineEvent } from "./timeline.ts";
 
 /** Close reasons that result from a failover or reload, which has its own event. */
 const PLANNED: ReadonlySet<CloseReason> = new Set(["Standby", "Configuration Changed"]);
@@ -22,7 +23,7 @@ export function* closedEvents(core: AnyCore, region: string, from: Millis): Iter
   for (const all of groups.values()) {
     const { at, session, reason: cause } = all.at(-1)!;
     const peers = new Set(all.map(({ session: { clientName, remote } }) => nameOr(clientName, remote.ip)));
-    const text = `${KIND_WORDS[session.kind]} connections with ${listText([...peers].sort())}`;
+    const text = `${KIND_WORDS[session.kind]} connections with ${namesText([...peers].sort())}`;
     yield { at, kind: "closed", region, text, cause };
   }
   for (const { name, history } of core.regions.remotes.values()) {
@@ -42,7 +43,7 @@ export function* modeEvents(core: AnyCore, from: Millis): Iterable<TimelineEvent
     for (const [mode, all] of Map.groupBy(changes, (change) => change.mode)) {
       if (mode === "Transitioning") continue;
       const names = [...new Set(all.map(({ account }) => core.accounts.text(account)))].sort();
-      const accounts = rest === "" ? listText(names) : listText(names, 0) + rest;
+      const accounts = rest === "" ? namesText(names) : names.slice(0, 3).join(", ") + rest;
       const text = `${mode} for messages ${direction === "outbound" ? "to" : "from"} ${gateway}: ${accounts}`;
       yield { at: all.at(-1)!.at, kind: "mode", region: regionOf(gateway), text, cause: "" };
     }

@@ -6,6 +6,7 @@ import { Lasting } from "../../lib/lasting.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import { CHANGE_REASONS } from "../../router/sidecar/failover/status.ts";
 import type { AnyCore } from "../../server/any-core.ts";
+import { namesText } from "../api/format.ts";
 import type { EventKind, Historyz, ServerEvent } from "../api/shapes/history.ts";
 import type { Problem } from "../api/shapes/servers.ts";
 import { findingsOf } from "../api/status.ts";
@@ -15,7 +16,7 @@ import { keyOfEntry } from "../status/problems/all-regions.ts";
 import { TrafficPeriods } from "../status/traffic/periods.ts";
 import { closedEvents, modeEvents } from "./connection-events.ts";
 import { StatusEvents } from "./status-events.ts";
-import { listText, Timeline } from "./timeline.ts";
+import { Timeline } from "./timeline.ts";
 import { TrafficHistory } from "./traffic.ts";
 
 export class History {
@@ -61,7 +62,7 @@ export class History {
     else {
       // Changes to several keys of the same list entry are shown as one.
       const keys = [...new Set(result.map((key) => key.replace(/\].*/s, "]")))];
-      this.#add(now, "reload", keys.length === 0 ? "no changes" : `changed ${listText(keys)}`);
+      this.#add(now, "reload", keys.length === 0 ? "no changes" : `changed ${namesText(keys)}`);
     }
   }
 

@@ -3,8 +3,9 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { Lasting } from "../../lib/lasting.ts";
+import { namesText } from "../api/format.ts";
 import type { RegionProblem, Statusz } from "../api/shapes/statusz.ts";
-import { listText, type Timeline } from "./timeline.ts";
+import type { Timeline } from "./timeline.ts";
 
 /** All problems or notices of one kind in one region. */
 interface Group {
@@ -83,12 +84,9 @@ function groupsOf(title: Group["title"], all: readonly RegionProblem[]): [key: s
 
 function scopeOf(problems: readonly RegionProblem[]): string {
   const count = problems.reduce((sum, { account_count }) => sum + account_count, 0);
-  if (count > 0) return listText([...new Set(problems.flatMap(({ accounts }) => accounts))].sort(), count);
-  return listText(
-    [
-      ...new Set(
-        problems.flatMap(({ about = "", region }) => (about === "" || about === region ? [] : about)),
-      ),
-    ].sort(),
-  );
+  const names = problems.flatMap(({ accounts, about = "", region }) => {
+    if (count > 0) return accounts;
+    return about === "" || about === region ? [] : about;
+  });
+  return namesText([...new Set(names)].sort(), 3, count || undefined);
 }

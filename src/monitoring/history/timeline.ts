@@ -53,12 +53,6 @@ export class Timeline {
   }
 }
 
-/** Such as "A, B, C and 200 more". `count` is the total number, if `names` has only the first few. */
-export function listText(names: readonly string[], count = names.length): string {
-  const shown = names.slice(0, 3);
-  return `${shown.join(", ")}${count > shown.length ? ` and ${count - shown.length} more` : ""}`;
-}
-
 /** Truncates a long text. Its beginning is copied, because a slice would keep the whole text in memory. */
 function truncated(text: string): string {
   return text.length <= TEXT_LENGTH_MAX ? text : `${Buffer.from(text.slice(0, TEXT_LENGTH_MAX))}…`;

@@ -10,6 +10,7 @@ import type { RegionRemote } from "../../server/region-view.ts";
 import type { Direction, RegionConnection } from "../../server/statistics/region-connection.ts";
 import type { Losses } from "../../wan/queueing/losses.ts";
 import type { LinkOptions } from "../../wan/queueing/options.ts";
+import { DIRECTIONS } from "../api/shapes/trafficz.ts";
 import type { Sliced } from "../query/slices.ts";
 import { outageOfRemote, remoteState } from "../status/remote-state.ts";
 import type { MetricsWriter } from "./catalogue.ts";
@@ -17,8 +18,6 @@ import { type Labels, labelsOf, withLabels } from "./text.ts";
 
 /** The maximum number of gateways that get series. `isthmus_metrics_left_out` counts the rest. */
 const GATEWAYS_MAX = 1_000;
-
-const DIRECTIONS: readonly Direction[] = ["outbound", "inbound"];
 
 /** One remote cluster, configured or discovered, and its connections that completed the handshake. */
 export interface GatewayLink {
@@ -92,6 +91,7 @@ function scrapeDirection(
   const counted = core.regions.stillCounted(connections).filter((each) => each.direction === direction);
   const open = counted.map(({ session }) => session);
   const totals = core.regions.totalsOfLink(name, direction, counted);
+  const { counters, losses } = totals;
   const out = direction === "outbound";
   scrape.add("isthmus_gateway_connections", link, open.length);
   for (const [reason, count] of totals.closed) {
@@ -102,20 +102,12 @@ function scrapeDirection(
   scrape.add("isthmus_gateway_pending_age_seconds", link, pendingAgeSeconds(open, now));
   scrape.add("isthmus_gateway_sent_wire_bytes_total", link, totals.wireBytes);
   scrape.add("isthmus_gateway_sent_plain_bytes_total", link, totals.plainBytes);
-  scrape.add(
-    "isthmus_gateway_messages_total",
-    link,
-    out ? totals.counters[Count.OutMessages]! : totals.counters[Count.InMessages]!,
-  );
-  scrape.add(
-    "isthmus_gateway_payload_bytes_total",
-    link,
-    out ? totals.counters[Count.OutBytes]! : totals.counters[Count.InBytes]!,
-  );
+  scrape.add("isthmus_gateway_messages_total", link, counters[out ? Count.OutMessages : Count.InMessages]!);
+  scrape.add("isthmus_gateway_payload_bytes_total", link, counters[out ? Count.OutBytes : Count.InBytes]!);
   const drops = {
-    ...totals.losses.byCause(),
-    line_too_long: totals.counters[Count.TooLarge]!,
-    name_clash: totals.counters[Count.NameClash]!,
+    ...losses.byCause(),
+    line_too_long: counters[Count.TooLarge]!,
+    name_clash: counters[Count.NameClash]!,
   };
   for (const [cause, messages] of Object.entries(drops)) {
     scrape.add("isthmus_gateway_dropped_messages_total", withLabels(link, { cause }), messages);
@@ -127,7 +119,7 @@ function scrapeDirection(
       gatewayLabels(name),
       core.regions.linkOptions(name),
       open,
-      totals.losses,
+      losses,
     );
 }
 
@@ -177,22 +169,12 @@ export function scrapeTrafficClasses(
     }
   }
   for (const [trafficClass, { bytes, millis }] of waiting) {
-    scrape.add(
-      `isthmus_${kind}_traffic_class_pending_bytes`,
-      withLabels(of, { traffic_class: trafficClass }),
-      bytes,
-    );
-    scrape.add(
-      `isthmus_${kind}_traffic_class_pending_age_seconds`,
-      withLabels(of, { traffic_class: trafficClass }),
-      millis / 1_000,
-    );
+    const labels = withLabels(of, { traffic_class: trafficClass });
+    scrape.add(`isthmus_${kind}_traffic_class_pending_bytes`, labels, bytes);
+    scrape.add(`isthmus_${kind}_traffic_class_pending_age_seconds`, labels, millis / 1_000);
   }
   for (const { trafficClass, account, cause, messages } of losses.counts()) {
-    const labels =
-      kind === "leaf"
-        ? { traffic_class: trafficClass, cause }
-        : { traffic_class: trafficClass, account, cause };
+    const labels = { traffic_class: trafficClass, ...(kind === "leaf" ? {} : { account }), cause };
     scrape.add(`isthmus_${kind}_traffic_class_dropped_messages_total`, withLabels(of, labels), messages);
   }
 }

@@ -48,16 +48,9 @@ export class Query {
   /** The connections to list; as in nats-server, `any` means all. */
   state(): "open" | "closed" | "all" {
     const value = this.text("state");
-    switch (value.toLowerCase()) {
-      case "":
-      case "open":
-        return "open";
-      case "closed":
-        return "closed";
-      case "any":
-      case "all":
-        return "all";
-    }
+    const state = value.toLowerCase() || "open";
+    if (state === "open" || state === "closed" || state === "all") return state;
+    if (state === "any") return "all";
     throw new QueryError(`Error decoding state for ${value}`);
   }
 

@@ -6,7 +6,7 @@
 import { latin1TextOf } from "../../../lib/bytes.ts";
 import { HASH_PRIME, hashBytes } from "../../../lib/hash.ts";
 import { MultistageFilter } from "./multistage-filter.ts";
-import { type CountedLink, type Row, type RowCounts, valuesMaxAt } from "./row.ts";
+import { type CountedLink, countsOf, type Row, type RowCounts, valuesMaxAt } from "./row.ts";
 import { type Tokens, WILDCARD } from "./tokens.ts";
 
 /** A heavy hitter has at least this share of the total weight of all messages so far. */
@@ -242,23 +242,10 @@ function rowOf(node: Node, isDenied: boolean): Row {
   for (; top.parent !== null; top = top.parent) path.unshift(top.subject.slice(top.from, top.to) || "*");
   const { link, account, stream, tokenCount, isTruncated } = top as Root;
   const isWhole = path.length === tokenCount && !isTruncated;
-  const { messages, bytes, droppedMessages, droppedBytes } = node;
   const pattern = (isWhole ? path : [...path, ">"]).join(".");
   const example = isWhole ? node.subject : "";
   const varies = node.varies || !isWhole;
-  return {
-    link,
-    isDenied,
-    account,
-    stream,
-    pattern,
-    example,
-    varies,
-    messages,
-    bytes,
-    droppedMessages,
-    droppedBytes,
-  };
+  return { link, isDenied, account, stream, pattern, example, varies, ...countsOf(node) };
 }
 
 /** @hot Returns the key of a path that is one step longer. */

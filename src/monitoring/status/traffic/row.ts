@@ -44,9 +44,21 @@ export const NO_COUNTS: Readonly<RowCounts> = { messages: 0, bytes: 0, droppedMe
  * `account` "", returns the remainder row of the link.
  */
 export function remainderRow(link: CountedLink, isDenied: boolean, account: string, counts: RowCounts): Row {
-  const { messages, bytes, droppedMessages, droppedBytes } = counts;
-  const pattern = { stream: "", pattern: ">", example: "", varies: true };
-  return { link, isDenied, account, ...pattern, messages, bytes, droppedMessages, droppedBytes };
+  return {
+    link,
+    isDenied,
+    account,
+    stream: "",
+    pattern: ">",
+    example: "",
+    varies: true,
+    ...countsOf(counts),
+  };
+}
+
+/** Copies the counts, without the other fields of the object that holds them. */
+export function countsOf({ messages, bytes, droppedMessages, droppedBytes }: RowCounts): RowCounts {
+  return { messages, bytes, droppedMessages, droppedBytes };
 }
 
 /**
