@@ -50,6 +50,11 @@ export function wrapped(text: string, columns: number, indent = "  "): string[] 
   return lines.map((line, at) => (at === 0 ? indent : "    ") + line);
 }
 
+/** Wraps each text, starting at the left margin. */
+export function paragraphs(texts: readonly string[], columns: number): string[] {
+  return texts.flatMap((text) => wrapped(text, columns, ""));
+}
+
 /** Formats rows like `table`, and truncates the longest cells until the table fits into `columns`. */
 export function narrowTable(rows: readonly string[][], columns: number, rightFrom?: number): string[] {
   for (let width = columns; ; width--) {

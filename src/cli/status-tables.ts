@@ -21,6 +21,7 @@ import {
   unknownLossesText,
 } from "../monitoring/api/losses.ts";
 import type { Delivery } from "../monitoring/api/shapes/delivery.ts";
+import { DELIVERY_STATES } from "../monitoring/api/shapes/delivery.ts";
 import type { BoxStatus, RegionLoss, RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
 import type {
   SuperClusterLink,
@@ -32,7 +33,7 @@ import type {
 import { deliveryText, findingsText, isClusterKnown, unreportedRegions } from "../monitoring/api/status.ts";
 import { costText } from "../monitoring/api/traffic.ts";
 import { table } from "./output.ts";
-import { limitFor, narrowTable, wrapped } from "./screen.ts";
+import { limitFor, narrowTable, paragraphs, wrapped } from "./screen.ts";
 
 /** With more links than this, the first screen has a row for each region instead. */
 const LINKS_MAX = 6;
@@ -117,7 +118,7 @@ function knownServerLines({ regions, edges }: Statusz, columns: number, isWhole:
   const absent = isWhole ? (edges?.absent_servers ?? []) : [];
   const rows = absent.map(({ name, host, account = "", state }) => [name, host, account, state]);
   return [
-    ...(texts.length === 0 ? [] : ["", ...texts.flatMap((text) => wrapped(text, columns, ""))]),
+    ...(texts.length === 0 ? [] : ["", ...paragraphs(texts, columns)]),
     ...(rows.length === 0 ? [] : ["", ...table([["EDGE", "HOST", "ACCOUNT", "STATE"], ...rows])]),
   ];
 }
@@ -140,13 +141,9 @@ export function superClusterLines(superCluster: Superclusterz, columns: number, 
   const byLink = isWhole || links.length <= limitFor(columns, LINKS_MAX);
   const isPartial = links.some(({ uncounted }) => uncounted.length > 0);
   const tableColumns = isWhole ? Number.POSITIVE_INFINITY : columns;
+  const headline = `${findingsText(superCluster)} in ${size}, as seen by isthmus ${version} at ${name}`;
   return [
-    ...wrapped(
-      `${findingsText(superCluster)} in ${size}, as seen by isthmus ${version} at ${name}`,
-      columns,
-      "",
-    ),
-    ...totalsTexts(totals, isPartial).flatMap((text) => wrapped(text, columns, "")),
+    ...paragraphs([headline, ...totalsTexts(totals, isPartial)], columns),
     "",
     ...(byLink ? linkTable(superCluster, tableColumns) : regionTable(superCluster, columns)),
     ...uncountedLines(links, columns),
@@ -176,19 +173,13 @@ export function oneServerLines({ regions }: Superclusterz, name: string, columns
     ...(dialers === undefined ? [] : [`used by ${dialers.join(", ") || "no nats-server"}`]),
   ];
   const rows = deliveries.map((each) => [
-    ...[each.to, each.to_server ?? "", ...deliveryCells(each), millisText(each.rtt_ms)],
+    ...[each.to, each.to_server ?? "", ...deliveryCells(each), known(each.rtt_ms, duration)],
     each.last_arrival_ms === undefined ? "never" : `${duration(each.last_arrival_ms)} ago`,
   ]);
   const heads = ["TO", "SERVER", ...DELIVERY_HEADS, "RTT", "LAST ARRIVAL"];
+  const headline = `${name} in ${region.name}${address ? ` at ${address}` : ""}: ${facts.join(", ")}`;
   return [
-    ...wrapped(
-      `${name} in ${region.name}${address ? ` at ${address}` : ""}: ${facts.join(", ")}`,
-      columns,
-      "",
-    ),
-    ...(totals.lost_messages === undefined ? [] : totalsTexts(totals)).flatMap((text) =>
-      wrapped(text, columns, ""),
-    ),
+    ...paragraphs([headline, ...(totals.lost_messages === undefined ? [] : totalsTexts(totals))], columns),
     ...(rows.length === 0 ? [] : ["", ...fittingTable([heads, ...rows], columns)]),
   ];
 }
@@ -235,7 +226,7 @@ function fittingTable(rows: readonly string[][], columns: number): string[] {
 function linkTable({ links, totals }: Superclusterz, columns: number): string[] {
   const rows = links.map((link) => [
     ...[`${link.from} → ${link.to}`, ...deliveryCells(link)],
-    ...totalCells(link.totals, totals, link.uncounted.length > 0),
+    ...Object.values(totalCells(link.totals, totals, link.uncounted.length > 0)),
   ]);
   return fittingTable([["LINK", ...DELIVERY_HEADS, ...totalHeads(totals)], ...rows], columns);
 }
@@ -243,27 +234,16 @@ function linkTable({ links, totals }: Superclusterz, columns: number): string[] 
 function regionTable({ regions, links, totals }: Superclusterz, columns: number): string[] {
   const rows = regions.map(({ name, servers, totals: ofRegion }) => {
     const own = links.filter(({ from }) => from === name);
-    const worst = ["stopped", "late", "in time"].flatMap((state) =>
-      own.filter((link) => link.state === state),
-    );
-    const alike = worst.filter(({ state }) => state === worst[0]!.state);
-    const { state = "unknown" } = worst[0] ?? {};
-    const where =
-      state === "in time" || state === "unknown"
-        ? ""
-        : ` to ${namesText(
-            alike.map(({ to }) => to),
-            1,
-          )}`;
+    const state = DELIVERY_STATES.findLast((worst) => own.some((link) => link.state === worst));
+    const alike = own.filter((link) => link.state === state);
+    const targets = alike.map(({ to }) => to);
+    const where = state === "in time" ? "" : ` to ${namesText(targets, 1)}`;
     const delays = alike.flatMap(({ delay_ms }) => delay_ms ?? []);
+    const isPartial = own.some(({ uncounted }) => uncounted.length > 0);
     return [
-      ...[name, serversText(servers), state === "unknown" ? UNKNOWN : state + where],
-      millisText(delays.length === 0 ? undefined : Math.max(...delays)),
-      ...totalCells(
-        ofRegion,
-        totals,
-        own.some(({ uncounted }) => uncounted.length > 0),
-      ),
+      ...[name, serversText(servers), state === undefined ? UNKNOWN : state + where],
+      delays.length === 0 ? UNKNOWN : duration(Math.max(...delays)),
+      ...Object.values(totalCells(ofRegion, totals, isPartial)),
     ];
   });
   return fittingTable([["FROM", "TUNNELS", ...DELIVERY_HEADS, ...totalHeads(totals)], ...rows], columns);
@@ -272,14 +252,8 @@ function regionTable({ regions, links, totals }: Superclusterz, columns: number)
 function serverTable({ regions, totals: all }: Superclusterz): string[] {
   const rows = regions.flatMap(({ name: region, servers }) =>
     servers.map(({ name, address = "", state, version, server_version = "", totals }) => {
-      return [
-        region,
-        name,
-        address,
-        server_version,
-        version ?? state,
-        ...totalCells(totals, all, false).slice(1),
-      ];
+      const cells = Object.values(totalCells(totals, all)).slice(1);
+      return [region, name, address, server_version, version ?? state, ...cells];
     }),
   );
   const heads = ["REGION", "SERVER", "ADDRESS", "NATS", "TUNNEL", ...totalHeads(all).slice(1)];
@@ -314,42 +288,31 @@ function uncountedLines(links: readonly SuperClusterLink[], columns: number): st
 }
 
 function deliveryCells(delivery: Delivery | SuperClusterLink): string[] {
-  return [delivery.state === "unknown" ? UNKNOWN : deliveryText(delivery), millisText(delivery.delay_ms)];
-}
-
-function millisText(millis: number | undefined): string {
-  return millis === undefined ? UNKNOWN : duration(millis);
-}
-
-/** Returns the headings for totalCells(). The COST and UNCONFIRMED columns appear only if the whole
- *  super-cluster has a price or an unconfirmed message. */
-function totalHeads(superCluster: SuperClusterTotals): string[] {
-  const cost = superCluster.cost === undefined ? [] : ["COST"];
   return [
-    "RATE",
-    "SENT",
-    "SAVED",
-    ...cost,
-    "LOST",
-    ...(superCluster.unconfirmed_messages ? ["UNCONFIRMED"] : []),
+    delivery.state === "unknown" ? UNKNOWN : deliveryText(delivery),
+    known(delivery.delay_ms, duration),
   ];
 }
 
-/** `isPartial` means that some traffic was not counted, so the bytes are a lower bound. */
-function totalCells(
-  totals: SuperClusterTotals,
-  superCluster: SuperClusterTotals,
-  isPartial: boolean,
-): string[] {
+function known(value: number | undefined, text: (value: number) => string): string {
+  return value === undefined ? UNKNOWN : text(value);
+}
+
+/** Returns the cells of `totals` by their headings. COST and UNCONFIRMED appear only if `all`, the totals of
+ *  the super-cluster, have a price or an unconfirmed message. With `isPartial`, some traffic was not counted,
+ *  so the bytes are a lower bound. */
+function totalCells(totals: SuperClusterTotals, all: SuperClusterTotals, isPartial = false) {
   const { bytes_per_second: rate, wire_bytes, saved_bytes = 0, cost } = totals;
-  const known = (value: number | undefined, text: (value: number) => string): string =>
-    value === undefined ? UNKNOWN : text(value);
-  return [
-    known(rate, bytesPerSecond),
-    known(wire_bytes, (wire) => (isPartial ? "≥ " : "") + bytes(wire)),
-    known(wire_bytes, (wire) => savedText({ wire_bytes: wire, saved_bytes }) || "0 %"),
-    ...(superCluster.cost === undefined ? [] : [known(cost, costText)]),
-    lossCountText(totals, "lost_messages"),
-    ...(superCluster.unconfirmed_messages ? [lossCountText(totals, "unconfirmed_messages")] : []),
-  ];
+  return {
+    RATE: known(rate, bytesPerSecond),
+    SENT: known(wire_bytes, (wire) => (isPartial ? "≥ " : "") + bytes(wire)),
+    SAVED: known(wire_bytes, (wire) => savedText({ wire_bytes: wire, saved_bytes }) || "0 %"),
+    ...(all.cost === undefined ? {} : { COST: known(cost, costText) }),
+    LOST: lossCountText(totals, "lost_messages"),
+    ...(all.unconfirmed_messages ? { UNCONFIRMED: lossCountText(totals, "unconfirmed_messages") } : {}),
+  };
+}
+
+function totalHeads(all: SuperClusterTotals): string[] {
+  return Object.keys(totalCells(all, all));
 }

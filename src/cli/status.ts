@@ -3,13 +3,19 @@
 import { namesServer } from "../lib/region-name.ts";
 import { many, namesText, timeOf } from "../monitoring/api/format.ts";
 import { lossLine } from "../monitoring/api/losses.ts";
-import type { RegionLoss, RegionProblem, RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
+import type {
+  DeniedMessages,
+  RegionLoss,
+  RegionProblem,
+  RegionStatus,
+  Statusz,
+} from "../monitoring/api/shapes/statusz.ts";
 import type { Superclusterz } from "../monitoring/api/shapes/superclusterz.ts";
 import { accountsText, ageText, findingsOf } from "../monitoring/api/status.ts";
 import { AbsentTunnelError } from "./absent-tunnels.ts";
 import { EXIT_REFUSED, type Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
-import { largestFitting, limitFor, type Screen, screenOf, truncate, wrapped } from "./screen.ts";
+import { largestFitting, limitFor, paragraphs, type Screen, screenOf, truncate, wrapped } from "./screen.ts";
 import { ServerClient } from "./server-client.ts";
 import { oneServerLines, routerLines, superClusterLines } from "./status-tables.ts";
 
@@ -64,7 +70,7 @@ export function statusLines(
   const draw = (limit: number): string[] => [...head, ...problemLines(found, columns, limit)];
   let lines = isWhole ? draw(Number.POSITIVE_INFINITY) : largestFitting(rows, findingsOf(found).length, draw);
   // Past losses and denials are shown only if they fit below the current problems.
-  for (const past of [lossLines(found, columns, isWhole), deniedLines(found, columns, isWhole)])
+  for (const past of pastLists(found, columns, isWhole))
     if (isWhole || lines.length + past.length <= rows) lines = [...lines, ...past];
   return lines;
 }
@@ -78,31 +84,32 @@ function findingsAbout(server: string, { now, problems, notices, losses }: Findi
 /** Number of losses, and of links with denied messages, that the first screen shows. */
 const LOSSES_MAX = 2;
 
-/** Says what the rules of our region's tunnels have denied since their start. */
-function deniedLines({ denied = [] }: Findings, columns: number, isWhole: boolean): string[] {
-  const shown = isWhole ? denied : denied.slice(0, limitFor(columns, LOSSES_MAX));
-  const lines = shown.flatMap(({ about, direction, messages, queue_messages: queueMessages, accounts }) => {
-    const whose = accounts.length === 0 ? "" : ` of ${accounts.join(", ")}`;
-    const what = `${many(messages, "message")}${whose} ${direction === "outbound" ? "to" : "from"} ${about}`;
-    return wrapped(
-      `denied: ${what}${queueMessages === 0 ? "" : `, ${queueMessages} of them for queue groups`}`,
-      columns,
-      "",
-    );
-  });
-  const more = denied.length - shown.length;
-  if (more > 0)
-    lines.push(`denied: messages on ${many(more, "more link")}, which isthmus status --all shows`);
-  return lines.length === 0 ? [] : ["", ...lines];
+/** Lists the incidents of the last hour, and what our region's tunnels have denied since their start. */
+function pastLists({ losses = [], denied = [], now }: Findings, columns: number, isWhole: boolean) {
+  const list = (texts: readonly string[], restText: (count: number) => string): string[] => {
+    const shown = isWhole ? texts : texts.slice(0, limitFor(columns, LOSSES_MAX));
+    const lines = paragraphs(shown, columns);
+    const more = texts.length - shown.length;
+    if (more > 0) lines.push(`${restText(more)}, which isthmus status --all shows`);
+    return lines.length === 0 ? [] : ["", ...lines];
+  };
+  const incidents = losses.map((loss) => lossLine(loss, now));
+  return [
+    list(incidents, (more) => many(more, "more incident")),
+    list(denied.map(deniedText), (more) => `denied: messages on ${many(more, "more link")}`),
+  ];
 }
 
-/** Lists the incidents of the last hour. */
-function lossLines({ losses = [], now }: Findings, columns: number, isWhole: boolean): string[] {
-  const shown = isWhole ? losses : losses.slice(0, limitFor(columns, LOSSES_MAX));
-  const lines = shown.flatMap((loss) => wrapped(lossLine(loss, now), columns, ""));
-  const more = losses.length - shown.length;
-  if (more > 0) lines.push(`${many(more, "more incident")}, which isthmus status --all shows`);
-  return lines.length === 0 ? [] : ["", ...lines];
+function deniedText({
+  about,
+  direction,
+  messages,
+  queue_messages: queued,
+  accounts,
+}: DeniedMessages): string {
+  const whose = accounts.length === 0 ? "" : ` of ${accounts.join(", ")}`;
+  const what = `${many(messages, "message")}${whose} ${direction === "outbound" ? "to" : "from"} ${about}`;
+  return `denied: ${what}${queued === 0 ? "" : `, ${queued} of them for queue groups`}`;
 }
 
 /** Shows `limit` entries, and names the rest. Entries with the same remedy are grouped. */

@@ -23,7 +23,7 @@ import {
 } from "../monitoring/api/traffic.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
-import { largestFitting, limitFor, narrowTable, type Screen, screenOf, wrapped } from "./screen.ts";
+import { largestFitting, limitFor, narrowTable, paragraphs, type Screen, screenOf } from "./screen.ts";
 import { ServerClient } from "./server-client.ts";
 
 const FILTERS = ["region", "direction", "account", "verdict", "server", "price"];
@@ -89,9 +89,7 @@ function trafficLines(found: Trafficz, { columns, rows }: Screen, limit?: number
     found.links.some(({ cost }) => cost !== undefined) ? `Costs are ${IN_CURRENCY}.` : "",
   ];
   const place = found.tunnels === undefined ? found.server_name : many(found.tunnels, "tunnel");
-  const head = [`Traffic of ${periodText(found)} at ${place}`, ...note.filter(Boolean)].flatMap((text) =>
-    wrapped(text, columns, ""),
-  );
+  const head = paragraphs([`Traffic of ${periodText(found)} at ${place}`, ...note.filter(Boolean)], columns);
   const draw = (linksMax: number, rowsMax: number, width: number): string[] => [
     ...head,
     ...linkLines(found, linksMax, width),
