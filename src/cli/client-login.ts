@@ -1,7 +1,6 @@
 // Reads a NATS client's login from flags and environment variables, as the `nats` command does.
 
 import type { Flag, Invocation } from "./command.ts";
-import type { ClientLogin } from "./load/endpoint.ts";
 
 type Environment = Invocation["environment"];
 
@@ -18,6 +17,9 @@ export const LOGIN = [
   { key: "tlskey", takes: "file", variable: "NATS_KEY", help: "Client private key" },
   { key: "tlsca", takes: "file", variable: "NATS_CA", help: "Certificate authority" },
 ] as const;
+
+/** The keys are the flags of the `nats` command. `creds`, `nkey` and the TLS keys name files. */
+export type ClientLogin = { readonly [Key in (typeof LOGIN)[number]["key"] | "tlsfirst"]?: string };
 
 /** The flags, grouped by authentication method. */
 const METHODS: readonly (readonly (keyof ClientLogin)[])[] = [

@@ -1,7 +1,6 @@
 // Draws charts as SVG, for the reports of the load test and of the benchmarks.
 
 import { grouped } from "../../monitoring/api/format.ts";
-import { escaped } from "./html.ts";
 
 interface Line {
   readonly name: string;
@@ -18,9 +17,9 @@ export interface Chart {
   readonly unit: string;
   readonly xUnit: string;
   /** Labels of the x axis, at positions on its scale. Empty for a linear axis, which has automatic labels. */
-  readonly ticks: readonly (readonly [x: number, name: string])[];
+  readonly ticks?: readonly (readonly [x: number, name: string])[];
   /** Whether y is logarithmic, because otherwise only the largest values would be visible. */
-  readonly isLog: boolean;
+  readonly isLog?: boolean;
   readonly lines: readonly Line[];
 }
 
@@ -48,7 +47,7 @@ interface Scale {
 }
 
 /** A line chart with its legend on the right. */
-export function lineChart({ title, unit, xUnit, ticks, isLog, lines }: Chart): string {
+export function lineChart({ title, unit, xUnit, ticks = [], isLog = false, lines }: Chart): string {
   const points = lines.flatMap((line) => line.points);
   const x = scaleOf(
     points.map((point) => point[0]),
@@ -105,10 +104,10 @@ export function figureText(value: number | null): string {
 export function picture(height: number, title: string, parts: readonly string[]): string {
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" ` +
-      `font-family="system-ui, sans-serif" font-size="12" role="img" aria-label="${escaped(title)}">`,
+      `font-family="system-ui, sans-serif" font-size="12" role="img" aria-label="${Bun.escapeHTML(title)}">`,
     STYLE,
     `<rect width="${WIDTH}" height="${height}" class="back"/>`,
-    `<text x="${WIDTH / 2}" y="18" text-anchor="middle" font-size="14" font-weight="600">${escaped(title)}</text>`,
+    `<text x="${WIDTH / 2}" y="18" text-anchor="middle" font-size="14" font-weight="600">${Bun.escapeHTML(title)}</text>`,
     ...parts,
     "</svg>",
     "",
@@ -152,7 +151,7 @@ function evenly({ min, max, isLog }: Scale): number[] {
 }
 
 export function words(x: number, y: number, text: string, anchor: "start" | "middle" | "end"): string {
-  return `<text x="${at(x)}" y="${at(y)}" text-anchor="${anchor}">${escaped(text)}</text>`;
+  return `<text x="${at(x)}" y="${at(y)}" text-anchor="${anchor}">${Bun.escapeHTML(text)}</text>`;
 }
 
 function at(value: number): string {

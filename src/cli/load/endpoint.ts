@@ -16,21 +16,7 @@ import {
 import { readBytes } from "../../config/load.ts";
 import { ConfigurationError } from "../../config/schema/diagnostic.ts";
 import { textOf } from "../../lib/bytes.ts";
-
-/** The keys are the flags of the `nats` command. `creds`, `nkey` and the TLS keys name files. */
-export interface ClientLogin {
-  readonly user?: string;
-  readonly password?: string;
-  readonly token?: string;
-  readonly creds?: string;
-  readonly nkey?: string;
-  readonly jwt?: string;
-  readonly seed?: string;
-  readonly tlscert?: string;
-  readonly tlskey?: string;
-  readonly tlsca?: string;
-  readonly tlsfirst?: string;
-}
+import type { ClientLogin } from "../client-login.ts";
 
 /** One end of a load test. */
 export interface LoadEnd {

@@ -6,7 +6,6 @@ body { font: 15px/1.5 system-ui, sans-serif; max-width: 60rem; margin: 2rem auto
 table { border-collapse: collapse; margin: 0 0 1.5rem; font-variant-numeric: tabular-nums; }
 th, td { padding: 0.2rem 0.8rem; border-bottom: 1px solid #8884; text-align: right; white-space: nowrap; }
 th:first-child, td:first-child { padding-left: 0; text-align: left; white-space: normal; }
-pre { font-size: 12px; overflow-x: auto; }
 svg { display: block; max-width: 100%; height: auto; margin: 0 0 1.5rem; }
 `;
 
@@ -34,9 +33,5 @@ export function htmlTable(rows: readonly (readonly string[])[]): string {
 }
 
 export function element(tag: string, text: string): string {
-  return `<${tag}>${escaped(text)}</${tag}>`;
-}
-
-export function escaped(text: string): string {
-  return Bun.escapeHTML(text);
+  return `<${tag}>${Bun.escapeHTML(text)}</${tag}>`;
 }

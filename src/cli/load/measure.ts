@@ -7,6 +7,7 @@ import { LoadGenerator } from "./generator.ts";
 import type { LoadEnds } from "./generator-process.ts";
 import { SIZE_BYTES_MIN } from "./load-test.ts";
 import { ServerMonitor } from "./monitor.ts";
+import type { ProgressLines } from "./progress.ts";
 import { problemsOf } from "./render.ts";
 import type { LoadedServer, LoadReport, LoadStep, SweepResult, Workload } from "./report.ts";
 import { stepOf } from "./step.ts";
@@ -22,18 +23,13 @@ export interface LoadPlan {
   readonly monitorUrls: readonly string[];
 }
 
-export interface LoadProgress {
-  began(load: Workload): void;
-  ended(step: LoadStep): void;
-}
-
 /**
  * Aborting `interrupt` ends the test with a report of what has been measured. Throws an Error with the remedy
  * if something fails before the first step is complete. Leaves no process behind.
  */
 export async function measure(
   plan: LoadPlan,
-  progress: LoadProgress,
+  progress: ProgressLines,
   interrupt: AbortSignal,
 ): Promise<LoadReport> {
   const { ends, load } = plan;
@@ -127,7 +123,7 @@ async function runStep(
   load: Workload,
   generator: LoadGenerator,
   monitors: readonly ServerMonitor[],
-  progress: LoadProgress,
+  progress: ProgressLines,
   stop: AbortSignal,
 ): Promise<LoadStep> {
   stop.throwIfAborted();

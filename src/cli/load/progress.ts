@@ -1,7 +1,6 @@
 // Shows the progress of a load test on standard error.
 
 import type { Out } from "../output.ts";
-import type { LoadProgress } from "./measure.ts";
 import { paceText, stepLine } from "./render.ts";
 import type { LoadStep, Workload } from "./report.ts";
 
@@ -12,7 +11,7 @@ const LOG_MILLIS = 10_000;
 const CLEAR_LINE = "\r\x1b[K";
 
 /** Prints a line for each step. Meanwhile, it rewrites one line on a terminal, and otherwise adds lines. */
-export class ProgressLines implements LoadProgress {
+export class ProgressLines {
   #timer: Timer | undefined;
 
   constructor(

@@ -292,7 +292,7 @@ function chartsOf({ load, steps, sweep }: LoadReport): Chart[] {
     { ...line(`budget, ${sweep.budgetMillis} ms`, () => sweep.budgetMillis), color: "#888888" },
   ];
   const title = "One-way latency by rate (logarithmic latency axis)";
-  return [{ title, unit: "ms", xUnit: "messages per second", ticks: [], isLog: true, lines }];
+  return [{ title, unit: "ms", xUnit: "messages per second", isLog: true, lines }];
 }
 
 function timeCharts({ timeline, seconds }: LoadStep, load: Workload): Chart[] {
@@ -304,8 +304,6 @@ function timeCharts({ timeline, seconds }: LoadStep, load: Workload): Chart[] {
     title,
     unit,
     xUnit: "seconds",
-    ticks: [],
-    isLog: false,
     lines: [{ name, points }],
   });
   const rates = intervals.map(({ end, received }): [number, number] => [end, received / length]);
