@@ -140,14 +140,14 @@ function plainDiagnostic({ path, message, severity, file, line, column, ...detai
 }
 
 /** Returns one line per diagnostic, each with a newline. */
-function diagnosticLines(diagnostics: readonly Diagnostic[]): string {
+export function diagnosticLines(diagnostics: readonly Diagnostic[]): string {
   return diagnostics.map((diagnostic) => `${formatDiagnostic(diagnostic)}\n`).join("");
 }
 
-function counted(count: number, what: string): string {
+export function counted(count: number, what: string): string {
   return `${count} ${what}${count === 1 ? "" : "s"}`;
 }
 
-function isError({ severity }: Diagnostic): boolean {
+export function isError({ severity }: Diagnostic): boolean {
   return severity === "error";
 }

@@ -13,10 +13,9 @@ import type { MakePassword } from "../config/nats-conf/sidecar-logins.ts";
 import { addPairs, type WantedPairs } from "../config/nats-conf/sidecar-pairs.ts";
 import { addMonitoring, healthUrlOf } from "../config/nats-conf/sidecar-restart.ts";
 import { GATEWAY_PORT, parseAdvertise } from "../config/schema/address.ts";
-import { type Diagnostic, formatDiagnostic } from "../config/schema/diagnostic.ts";
 import { PAIR_NAMES } from "../lib/pair-name.ts";
 import { base62, SystemRandom } from "../lib/random.ts";
-import { DEFAULT_FILE } from "./check.ts";
+import { counted, DEFAULT_FILE, diagnosticLines, isError } from "./check.ts";
 import type { Invocation } from "./command.ts";
 import { HostFolders } from "./host-folders.ts";
 import type { Out } from "./output.ts";
@@ -46,10 +45,8 @@ export function importFile(invocation: Invocation, out: Out): number {
   const imported = importConfiguration(file, environment);
   if (flags["output"] === undefined) out.write("stdout", imported.yaml);
   else create(flags["output"], imported.yaml);
-  const lines = [...imported.notes, ...imported.diagnostics].map(
-    (diagnostic) => `${formatDiagnostic(diagnostic)}\n`,
-  );
-  out.write("stderr", `${lines.join("")}isthmus: ${summary(imported, file)}\n`);
+  const lines = diagnosticLines([...imported.notes, ...imported.diagnostics]);
+  out.write("stderr", `${lines}isthmus: ${summary(imported, file)}\n`);
   return imported.isUsable ? 0 : 1;
 }
 
@@ -79,7 +76,7 @@ function importRegion(invocation: Invocation, out: Out): number {
   ]);
   createAll(new Map([...files, ...hosts.files]));
   hosts.createLinks();
-  out.write("stderr", plan.warnings.map((diagnostic) => `${formatDiagnostic(diagnostic)}\n`).join(""));
+  out.write("stderr", diagnosticLines(plan.warnings));
   for (const [folder, path] of hosts.missing)
     out.write("stderr", `${path}: warning: no such file; run certificates.sh before you copy ${folder}\n`);
   if (existing !== null) out.line(`Kept ${file}. To change its accounts, servers or regions, edit it.`);
@@ -244,14 +241,10 @@ function create(path: string, text: string): void {
 function summary({ notes, diagnostics, isUsable }: Imported, file: string): string {
   if (!isUsable) {
     const count = diagnostics.filter(isError).length;
-    const what = count === 0 ? "the problems above" : count === 1 ? "1 error" : `${count} errors`;
+    const what = count === 0 ? "the problems above" : counted(count, "error");
     return `the server cannot start with the result: fix ${what} first`;
   }
   const count = notes.filter(isError).length;
   if (count === 0) return `${file} was converted completely`;
-  return `${file} was converted except for ${count === 1 ? "1 line" : `${count} lines`}`;
-}
-
-function isError({ severity }: Diagnostic): boolean {
-  return severity === "error";
+  return `${file} was converted except for ${counted(count, "line")}`;
 }

@@ -2,6 +2,7 @@
 // server/signal.go.
 
 import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
+import { basename } from "node:path";
 import { withResolvedPath } from "../lib/system-error.ts";
 
 /** The signal of each command. `stop` kills the process immediately, as in nats-server. */
@@ -65,8 +66,8 @@ export function serversAmong(
 ): number[] {
   return processes.flatMap(({ pid, argv }) => {
     const [program = "", script = ""] = argv;
-    const isBinary = baseName(program) === "isthmus";
-    const isScript = /^bun(?:\.exe)?$|^node$/.test(baseName(program)) && isSame(script, main);
+    const isBinary = basename(program) === "isthmus";
+    const isScript = /^bun(?:\.exe)?$|^node$/.test(basename(program)) && isSame(script, main);
     if (pid === own || (!isBinary && !isScript)) return [];
     const first = argv[isBinary ? 1 : 2];
     return first === undefined || first.startsWith("-") ? [pid] : [];
@@ -88,7 +89,7 @@ function running(): LocalProcess[] {
   if (existsSync("/proc/self/cmdline")) {
     return readdirSync("/proc")
       .filter((name) => /^\d+$/.test(name))
-      .map((name) => ({ pid: Number(name), argv: argvOf(name) }));
+      .map((name) => ({ pid: Number(name), argv: argvOf(Number(name)) }));
   }
   const { stdout } = Bun.spawnSync(["ps", "-A", "-o", "pid=,args="], { stderr: "ignore" });
   return `${stdout}`.split("\n").flatMap((line) => {
@@ -98,9 +99,9 @@ function running(): LocalProcess[] {
 }
 
 /** Returns an empty list if the process has ended or may not be inspected. */
-function argvOf(pid: string): string[] {
+export function argvOf(pid: number): string[] {
   try {
-    return readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0").slice(0, -1);
+    return readFileSync(`/proc/${pid}/cmdline`, "utf8").replace(/\0$/, "").split("\0");
   } catch {
     return [];
   }
@@ -112,8 +113,4 @@ function isSame(script: string, main: string): boolean {
   } catch {
     return script === main || (script !== "" && main.endsWith(`/${script}`));
   }
-}
-
-function baseName(path: string): string {
-  return path.slice(path.lastIndexOf("/") + 1);
 }

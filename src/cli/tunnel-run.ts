@@ -19,10 +19,10 @@ import { serverSettingsOf } from "../config/nats-conf/tunnel.ts";
 import { hasRules } from "../config/nats-conf/tunnel-additions.ts";
 import type { Loaded } from "../config/read/read.ts";
 import { formatAddress } from "../config/schema/address.ts";
-import { formatDiagnostic } from "../config/schema/diagnostic.ts";
 import { bypassNoteOf, isListening, TUNNELS_FOLDER } from "../connection/net/unix-socket.ts";
 import { printableLines } from "../lib/printable.ts";
 import { LOOPBACK_PORT } from "../tunnel/base/loopback.ts";
+import { diagnosticLines } from "./check.ts";
 import type { Flag, Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import { loaderOf, overridesOf, SERVER_FLAGS, startServer } from "./serve.ts";
@@ -144,7 +144,7 @@ async function check(run: TunnelRun, out: Out): Promise<number> {
     lame_duck_millis: lameDuckMillisOf(conf.root),
     has_rules: hasRules(gateway),
   };
-  out.write("stderr", loaded.warnings.map((warning) => `${formatDiagnostic(warning)}\n`).join(""));
+  out.write("stderr", diagnosticLines(loaded.warnings));
   const advice = `start nats-server -c ${run.path}`;
   if (run.flags["json"] === "true") out.line(JSON.stringify(checked));
   else out.line(`A tunnel can listen on ${checked.listen} for region "${checked.region}"; ${advice}`);

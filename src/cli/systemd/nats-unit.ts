@@ -2,6 +2,7 @@
 
 import { readFileSync, renameSync, rmSync, statSync } from "node:fs";
 import { basename } from "node:path";
+import { argvOf } from "../signal.ts";
 import { commandDropInText, DROP_IN_PREFIX, placesOf, readDropIn } from "./drop-ins.ts";
 import { showUnit, showUnits, systemctl, type UnitProperties } from "./systemctl.ts";
 import type { NatsUnit } from "./unit.ts";
@@ -109,11 +110,7 @@ function shownCommand(properties: UnitProperties): string[] {
 
 /** The arguments of the unit's main process, which that process can change. Empty if none runs. */
 export function commandLineOf(properties: UnitProperties): string[] {
-  try {
-    return readFileSync(`/proc/${Number(properties["MainPID"])}/cmdline`, "utf8").split("\0");
-  } catch {
-    return [];
-  }
+  return argvOf(Number(properties["MainPID"]));
 }
 
 export function isNatsServer(program: string | undefined): boolean {
