@@ -12,6 +12,11 @@ import { Choice, type Column, Field, figure, Pager, Table } from "./table.tsx";
 
 const LIMIT = 25;
 
+const SIDES = [
+  ["out", "outbound"],
+  ["in", "inbound"],
+] as const;
+
 /** The columns that are hidden for a tunnel, because it stores no interest. */
 const OF_INTEREST = ["Suppressed", "Interest", "Unwanted"];
 
@@ -46,15 +51,7 @@ export function AccountsPanel(props: { gateway: string; isTunnel: boolean; now: 
     <section class="panel" aria-label="Accounts">
       <div class="bar">
         <h3>Accounts</h3>
-        <Choice
-          label="Direction"
-          value={side}
-          choices={[
-            ["out", "outbound"],
-            ["in", "inbound"],
-          ]}
-          onValue={(value) => setSide(value === "in" ? "in" : "out")}
-        />
+        <Choice label="Direction" value={side} choices={SIDES} onValue={setSide} />
         <Field label="Filter" value={filter} hint="part of the name" onValue={setFilter} />
         <Pager {...page} total={total} what="accounts" />
       </div>

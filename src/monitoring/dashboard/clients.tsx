@@ -28,22 +28,15 @@ export function ClientsPage(): JSX.Element {
   );
   const { response } = polled;
   const rows = response?.connections ?? [];
+  const show = (chosen: State): void => {
+    setState(chosen);
+    setSort(chosen === "closed" ? "stop" : "cid");
+  };
   return (
     <section class="panel" aria-label="Clients">
       <div class="bar">
         <h2>Clients</h2>
-        <Choice
-          label="State"
-          value={state}
-          choices={[
-            ["open", "open"],
-            ["closed", "closed"],
-          ]}
-          onValue={(value) => {
-            setState(value === "closed" ? "closed" : "open");
-            setSort(value === "closed" ? "stop" : "cid");
-          }}
-        />
+        <Choice label="State" value={state} choices={["open", "closed"]} onValue={show} />
         <Field label="Account" value={account} hint="full name" onValue={setAccount} />
         <Field label="User" value={user} hint="full name" onValue={setUser} />
         {account !== "" && (

@@ -9,8 +9,8 @@ import type { Leaf, Leafz } from "../api/shapes/leafz.ts";
 import type { KnownServer } from "../api/shapes/statusz.ts";
 import { urlOf } from "./api.ts";
 import { clock } from "./clock.ts";
-import { hrefOf, useDebounced, useIsCluster, useLive, usePage, usePolled } from "./hooks.ts";
-import { Badge, Name, StateBadge } from "./state.tsx";
+import { useDebounced, useIsCluster, useLive, usePage, usePolled } from "./hooks.ts";
+import { Badge, LinkName, Name, StateBadge } from "./state.tsx";
 import { type Column, Field, figure, Pager, Table } from "./table.tsx";
 
 const LIMIT = 50;
@@ -19,10 +19,8 @@ const COLUMNS: readonly Column<Leaf>[] = [
   {
     title: "Name",
     sort: "name",
-    cell: (leaf) => (
-      <a href={hrefOf("links", leaf.remote === undefined ? `leaf:${leaf.id}` : `remote:${leaf.remote}`)}>
-        <Name text={nameOr(leaf.name, leaf.ip)} />
-      </a>
+    cell: ({ id, remote, name, ip }) => (
+      <LinkName link={remote === undefined ? `leaf:${id}` : `remote:${remote}`} text={nameOr(name, ip)} />
     ),
   },
   { title: "Account", sort: "account", cell: ({ account }) => <Name text={account} /> },
@@ -42,14 +40,7 @@ const COLUMNS: readonly Column<Leaf>[] = [
 ];
 
 const REMOTE_COLUMNS: readonly Column<LinkSummary>[] = [
-  {
-    title: "Name",
-    cell: ({ key, name }) => (
-      <a href={hrefOf("links", key)}>
-        <Name text={name} />
-      </a>
-    ),
-  },
+  { title: "Name", cell: ({ key, name }) => <LinkName link={key} text={name} /> },
   { title: "Account", cell: ({ account }) => <Name text={account} /> },
   { title: "State", cell: ({ state }) => <StateBadge state={state} /> },
   { title: "Since", cell: ({ since }) => clock(since, Date.now()) },

@@ -8,10 +8,9 @@ import { roleText } from "../api/regions.ts";
 import type { OwnRegion } from "../api/shapes/gatewayz.ts";
 import type { KnownServer } from "../api/shapes/statusz.ts";
 import type { Card } from "./cards.ts";
-import { hrefOf } from "./hooks.ts";
 import type { LiveSnapshot } from "./live.ts";
 import { boxesOf, holderNote, membersOf, type NamedServers, ownMembersOf } from "./members.ts";
-import { Name, StateIcon } from "./state.tsx";
+import { LinkName, Name, StateIcon } from "./state.tsx";
 
 const OWN_LABEL = "Servers of this region";
 
@@ -108,13 +107,7 @@ export function MemberList({
           {named.map(({ name, state, note, link }, i) => (
             <li key={link ?? i} class={`member is-${state}`}>
               <StateIcon state={state} />
-              {link === undefined ? (
-                <Name text={name} />
-              ) : (
-                <a href={hrefOf("links", link)}>
-                  <Name text={name} />
-                </a>
-              )}
+              {link === undefined ? <Name text={name} /> : <LinkName link={link} text={name} />}
               {note !== "" && <bdi class="role">{note}</bdi>}
             </li>
           ))}

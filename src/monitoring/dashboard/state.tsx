@@ -2,6 +2,7 @@
 
 import type { JSX } from "preact";
 import { LINK_STATES, type LinkHealth } from "../api/links.ts";
+import { hrefOf } from "./hooks.ts";
 
 /** "degraded" is something that works but has a problem, "changed" is an event that is neither good nor bad,
  *  and "missing" is a server that does not respond. */
@@ -82,5 +83,14 @@ export function Name({ text, of }: { text: string; of?: string }): JSX.Element {
     <bdi class={`name ${of ?? ""}`} title={text}>
       {text === "" ? "(no name)" : text}
     </bdi>
+  );
+}
+
+/** A name that leads to the page of the link with the key `link`. */
+export function LinkName({ link, text }: { link: string; text: string }): JSX.Element {
+  return (
+    <a href={hrefOf("links", link)}>
+      <Name text={text} />
+    </a>
   );
 }

@@ -160,19 +160,22 @@ export function Field({ label, value, hint, list, onValue, onFocus }: FieldProps
   );
 }
 
-export interface ChoiceProps {
+export interface ChoiceProps<Value extends string> {
   readonly label: string;
-  readonly value: string;
-  readonly choices: readonly (readonly [value: string, title: string])[];
-  onValue(value: string): void;
+  readonly value: Value;
+  /** A value without a title is shown as it is. */
+  readonly choices: readonly (Value | readonly [value: Value, title: string])[];
+  onValue(value: NoInfer<Value>): void;
 }
 
-export function Choice({ label, value, choices, onValue }: ChoiceProps): JSX.Element {
+export function Choice<Value extends string>(props: ChoiceProps<Value>): JSX.Element {
+  const { label, value, choices, onValue } = props;
+  const titled = choices.map((each) => (typeof each === "string" ? [each, each] : each));
   return (
     <label class="field">
       <span>{label}</span>
-      <select value={value} onChange={(event) => onValue(event.currentTarget.value)}>
-        {choices.map(([name, title]) => (
+      <select value={value} onChange={(event) => onValue(event.currentTarget.value as Value)}>
+        {titled.map(([name, title]) => (
           <option key={name} value={name}>
             {title}
           </option>

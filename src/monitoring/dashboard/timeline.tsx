@@ -30,7 +30,7 @@ const KINDS: Readonly<Record<EventKind, readonly [title: string, icon: ShownStat
 };
 
 const GROUPS = [...new Set(Object.values(KINDS).map(([, , group]) => group))];
-const CHOICES = [["", "all but modes"] as const, ...GROUPS.map((group) => [group, group] as const)];
+const CHOICES = [["", "all but modes"] as const, ...GROUPS];
 
 export function TimelinePage(): JSX.Element {
   const [shown, setShown] = useState("");

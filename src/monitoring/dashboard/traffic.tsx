@@ -73,12 +73,7 @@ export function TrafficPage({ path: [region = "", server = ""] }: { path: readon
           choices={allOr([...names])}
           onValue={(name) => open(name, server)}
         />
-        <Choice
-          label="Period"
-          value={period}
-          choices={PERIODS.map((each) => [each, each])}
-          onValue={setPeriod}
-        />
+        <Choice label="Period" value={period} choices={PERIODS} onValue={setPeriod} />
         <Choice label="Direction" value={direction} choices={allOr(DIRECTIONS)} onValue={setDirection} />
         <Choice label="Verdict" value={verdict} choices={allOr(VERDICTS)} onValue={setVerdict} />
         <Field label="Account" value={account} hint="full name" onValue={setAccount} />
@@ -100,11 +95,8 @@ export function TrafficPage({ path: [region = "", server = ""] }: { path: readon
 }
 
 /** Returns a filter's choices, starting with "all", whose value is "". */
-function allOr(values: readonly string[]): [string, string][] {
-  return [
-    ["", "all"],
-    ...values.filter((value) => value !== "").map((value): [string, string] => [value, value]),
-  ];
+function allOr(values: readonly string[]) {
+  return [["", "all"] as const, ...values.filter((value) => value !== "")];
 }
 
 /** `link` is the link to the selected region. */
