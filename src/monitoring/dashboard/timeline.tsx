@@ -53,7 +53,7 @@ export function TimelinePage(): JSX.Element {
       </div>
       {error !== "" && <p class="trouble">{error}</p>}
       {chosen.length === 0 && <p class="empty">{response === null ? "Loading …" : "No matching events."}</p>}
-      <ol class="timeline">
+      <ol>
         {chosen.slice(page.offset, page.offset + LIMIT).map((event, i) => (
           <EventRow key={i} event={event} now={now} />
         ))}
@@ -73,7 +73,7 @@ function EventRow({ event, now }: { event: ServerEvent; now: number }): JSX.Elem
         {region !== "" && <Name text={region} of="region" />} <strong>{title}</strong> <bdi>{text}</bdi>
         {since !== undefined && <span class="quiet"> repeatedly since {clock(timeOf(since), now)}</span>}
         {cause !== "" && (
-          <span class="cause">
+          <span class="cause quiet">
             <Reason text={cause} from={reported === true ? region : null} />
           </span>
         )}
