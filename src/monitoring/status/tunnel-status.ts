@@ -17,45 +17,49 @@ export function serverNameOf({ serverName, serverId }: TunnelSession): string {
 
 /** Returns the messages denied since the start, with one entry for each region and direction. */
 export function deniedMessagesOf({ past, accounts, regions }: TunnelCore): DeniedMessages[] {
-  const counts: Denied[] = [];
-  for (const [key, { refused, refusedQueueMessages: queueMessages }] of past.accounts) {
+  const counts: DeniedMessages[] = [];
+  const add = (
+    link: ReturnType<typeof partsOfAccountKey>,
+    messages: number,
+    queue_messages: number,
+  ): void => {
+    const names = link.account === "" ? [] : [printable(link.account)];
+    counts.push({
+      about: link.gateway,
+      direction: link.direction,
+      messages,
+      queue_messages,
+      accounts: names,
+    });
+  };
+  for (const [key, { refused, refusedQueueMessages }] of past.accounts) {
     const messages = sumOf(refused.values());
-    if (messages > 0) counts.push({ ...partsOfAccountKey(key), messages, queueMessages });
+    if (messages > 0) add(partsOfAccountKey(key), messages, refusedQueueMessages);
   }
   for (const { gateway, direction, tunneled } of regions.connections) {
-    for (const {
-      account,
-      denied,
-      deniedQueueMessages: queueMessages,
-    } of tunneled!.relay.accounts.all.values()) {
+    for (const { account, denied, deniedQueueMessages } of tunneled!.relay.accounts.all.values()) {
       if (denied === null) continue;
-      counts.push({
-        gateway,
-        direction,
-        account: accounts.text(account),
-        messages: sumOf(denied.values()),
-        queueMessages,
-      });
+      add(
+        { gateway, direction, account: accounts.text(account) },
+        sumOf(denied.values()),
+        deniedQueueMessages,
+      );
     }
   }
   counts.sort((one, other) => other.messages - one.messages);
-  return [...Map.groupBy(counts, ({ gateway, direction }) => `${direction} ${gateway}`).values()].map(
-    (all) => ({
-      about: all[0]!.gateway,
-      direction: all[0]!.direction,
-      messages: sumOf(all.map(({ messages }) => messages)),
-      queue_messages: sumOf(all.map(({ queueMessages }) => queueMessages)),
-      accounts: [...new Set(all.map(({ account }) => printable(account)))]
-        .filter(Boolean)
-        .slice(0, ACCOUNTS_MAX),
-    }),
-  );
+  return sumOfDenied(counts).map((sum) => ({ ...sum, accounts: sum.accounts.slice(0, ACCOUNTS_MAX) }));
 }
 
-type Denied = ReturnType<typeof partsOfAccountKey> & {
-  readonly messages: number;
-  readonly queueMessages: number;
-};
+/** Adds up the entries of each region and direction. */
+export function sumOfDenied(entries: readonly DeniedMessages[]): DeniedMessages[] {
+  const groups = Map.groupBy(entries, ({ about, direction }) => `${direction} ${about}`);
+  return Array.from(groups.values(), (all) => ({
+    ...all[0]!,
+    messages: sumOf(all.map(({ messages }) => messages)),
+    queue_messages: sumOf(all.map(({ queue_messages: queueMessages }) => queueMessages)),
+    accounts: [...new Set(all.flatMap(({ accounts }) => accounts))],
+  }));
+}
 
 export function sumOf(numbers: Iterable<number>): number {
   return Iterator.from(numbers).reduce((sum, each) => sum + each, 0);

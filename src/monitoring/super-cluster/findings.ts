@@ -5,15 +5,14 @@ import type { Millis } from "../../lib/clock.ts";
 import { readGroup } from "../../protocol/report.ts";
 import { namesText } from "../api/format.ts";
 import { NEVER_TRIED } from "../api/links.ts";
-import type { DeniedMessages, RegionProblem } from "../api/shapes/statusz.ts";
 import type { SuperClusterServer, Superclusterz } from "../api/shapes/superclusterz.ts";
 import { joined, recentOf } from "../status/incidents/incident-log.ts";
-import { entryOfGroups } from "../status/problems/all-regions.ts";
+import { entryOfGroups, problemsAndNotices, worstFirst } from "../status/problems/all-regions.ts";
 import type { Found } from "../status/problems/kinds.ts";
 import { keyOfGroup } from "../status/problems/own-report.ts";
 import { lossOf } from "../status/problems/region-losses.ts";
 import { SEVERITIES } from "../status/problems/severity.ts";
-import { sumOf } from "../status/tunnel-status.ts";
+import { sumOfDenied } from "../status/tunnel-status.ts";
 import type { Finding, Status } from "./responses.ts";
 import { isMissing, type Member } from "./roster.ts";
 import type { Members } from "./totals.ts";
@@ -49,9 +48,6 @@ export function findingsOfSuperCluster(
       ),
     ]);
   });
-  entries.sort((one, other) => SEVERITIES.indexOf(one.severity) - SEVERITIES.indexOf(other.severity));
-  const listOf = (isNotice: boolean): RegionProblem[] =>
-    entries.flatMap(({ severity, ...entry }) => ((severity === "notice") === isNotice ? entry : []));
   const losses = regions.flatMap(({ region, responses }) => {
     const records = responses.flatMap(({ name, incidents }) =>
       incidents.map((each) => ({ ...each, server: name })),
@@ -59,10 +55,11 @@ export function findingsOfSuperCluster(
     return joined(recentOf(records, date)).map((incident) => lossOf(region, incident, region !== own));
   });
   losses.sort((one, other) => Date.parse(other.end) - Date.parse(one.end));
-  const lists = { notices: listOf(true), losses, denied: sumOfDenied(regions[0]!.responses) };
+  const denied = sumOfDenied(regions[0]!.responses.flatMap((response) => response.denied));
   return {
-    problems: listOf(false),
-    ...Object.fromEntries(Object.entries(lists).filter(([, all]) => all.length > 0)),
+    ...problemsAndNotices(entries.sort(worstFirst)),
+    ...(losses.length === 0 ? {} : { losses }),
+    ...(denied.length === 0 ? {} : { denied }),
   };
 }
 
@@ -163,17 +160,4 @@ function isServer(member: Member<Status>): boolean {
 
 function namesOf(members: readonly Member<Status>[]): string {
   return namesText(members.map(({ name }) => name));
-}
-
-function sumOfDenied(responses: readonly Status[]): DeniedMessages[] {
-  const groups = Map.groupBy(
-    responses.flatMap(({ denied }) => denied),
-    ({ about, direction }) => `${direction} ${about}`,
-  );
-  return Array.from(groups.values(), (all) => ({
-    ...all[0]!,
-    messages: sumOf(all.map(({ messages }) => messages)),
-    queue_messages: sumOf(all.map(({ queue_messages: queueMessages }) => queueMessages)),
-    accounts: [...new Set(all.flatMap(({ accounts }) => accounts))],
-  }));
 }

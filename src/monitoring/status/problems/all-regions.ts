@@ -89,7 +89,10 @@ export function problemsOfRegions(
   const reported = others
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .flatMap(([region, reports]) => shortened(merged(region, reports, true, new Set(), lasted)));
-  const all = withoutRepeats([...own, ...reported.sort(worstFirst)], own);
+  return problemsAndNotices(withoutRepeats([...own, ...reported.sort(worstFirst)], own));
+}
+
+export function problemsAndNotices(all: readonly Entry[]): Pick<Statusz, "problems" | "notices"> {
   const listOf = (isNotice: boolean): RegionProblem[] =>
     all.flatMap(({ severity, ...entry }) => ((severity === "notice") === isNotice ? entry : []));
   const notices = listOf(true);
@@ -133,7 +136,7 @@ function withoutRepeats(all: readonly Entry[], own: readonly Entry[]): Entry[] {
   });
 }
 
-function worstFirst(a: Entry, b: Entry): number {
+export function worstFirst(a: Entry, b: Entry): number {
   return SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity);
 }
 
