@@ -8,6 +8,7 @@ import { regionOf } from "../../lib/region-name.ts";
 import type { AnyCore } from "../../server/any-core.ts";
 import type { RegionRemote } from "../../server/region-view.ts";
 import type { Direction, RegionConnection } from "../../server/statistics/region-connection.ts";
+import type { LinkTotals } from "../../server/statistics/totals.ts";
 import type { Losses } from "../../wan/queueing/losses.ts";
 import type { LinkOptions } from "../../wan/queueing/options.ts";
 import { DIRECTIONS } from "../api/shapes/trafficz.ts";
@@ -86,7 +87,6 @@ function scrapeDirection(
   { name, connections }: GatewayLink,
   direction: Direction,
 ): void {
-  const now = core.now();
   const link = withLabels(gatewayLabels(name), { direction });
   const counted = core.regions.stillCounted(connections).filter((each) => each.direction === direction);
   const open = counted.map(({ session }) => session);
@@ -94,13 +94,7 @@ function scrapeDirection(
   const { counters, losses } = totals;
   const out = direction === "outbound";
   scrape.add("isthmus_gateway_connections", link, open.length);
-  for (const [reason, count] of totals.closed) {
-    scrape.add("isthmus_gateway_closed_total", withLabels(link, { reason }), count);
-  }
-  scrape.add("isthmus_gateway_rtt_seconds", link, rttSeconds(open));
-  scrape.add("isthmus_gateway_pending_bytes", link, pendingBytes(open));
-  scrape.add("isthmus_gateway_pending_age_seconds", link, pendingAgeSeconds(open, now));
-  scrape.add("isthmus_gateway_sent_wire_bytes_total", link, totals.wireBytes);
+  scrapeSessions(scrape, "gateway", link, open, totals, core.now());
   scrape.add("isthmus_gateway_sent_plain_bytes_total", link, totals.plainBytes);
   scrape.add("isthmus_gateway_messages_total", link, counters[out ? Count.OutMessages : Count.InMessages]!);
   scrape.add("isthmus_gateway_payload_bytes_total", link, counters[out ? Count.OutBytes : Count.InBytes]!);
@@ -131,24 +125,28 @@ export function stillOpen<S extends Session>({ sessions }: AnyCore, listed: read
   return listed.filter(({ id }) => sessions.has(id));
 }
 
-/** The longest round-trip time of these connections. */
-export function rttSeconds(sessions: readonly Session[]): number {
-  let millis = 0;
-  for (const { keepalive } of sessions) millis = Math.max(millis, keepalive.rttMillis);
-  return millis / 1_000;
-}
-
-export function pendingBytes(sessions: readonly Session[]): number {
-  let bytes = 0;
-  for (const { egress } of sessions) bytes += egress.pendingBytes;
-  return bytes;
-}
-
-/** The age of the oldest pending byte of these connections. */
-export function pendingAgeSeconds(sessions: readonly Session[], now: Millis): number {
-  let millis = 0;
-  for (const { pendingAge, egress } of sessions) millis = Math.max(millis, pendingAge.millis(egress, now));
-  return millis / 1_000;
+/** Writes the series that both kinds of link have. The round trip and the age of the pending bytes are the
+ *  longest among the open connections. */
+export function scrapeSessions(
+  scrape: MetricsWriter,
+  kind: "gateway" | "leaf",
+  of: Labels,
+  open: readonly Session[],
+  totals: LinkTotals,
+  now: Millis,
+): void {
+  let [rttMillis, pendingBytes, ageMillis] = [0, 0, 0];
+  for (const { keepalive, egress, pendingAge } of open) {
+    rttMillis = Math.max(rttMillis, keepalive.rttMillis);
+    pendingBytes += egress.pendingBytes;
+    ageMillis = Math.max(ageMillis, pendingAge.millis(egress, now));
+  }
+  scrape.add(`isthmus_${kind}_rtt_seconds`, of, rttMillis / 1_000);
+  scrape.add(`isthmus_${kind}_pending_bytes`, of, pendingBytes);
+  scrape.add(`isthmus_${kind}_pending_age_seconds`, of, ageMillis / 1_000);
+  scrape.add(`isthmus_${kind}_sent_wire_bytes_total`, of, totals.wireBytes);
+  for (const [reason, count] of totals.closed)
+    scrape.add(`isthmus_${kind}_closed_total`, withLabels(of, { reason }), count);
 }
 
 /** Configured traffic classes have series whether the link is connected or not. */

@@ -11,7 +11,7 @@ import { ONE_TRAFFIC_CLASS } from "../../wan/queueing/options.ts";
 import { forEachInSlices, type Sliced } from "../query/slices.ts";
 import { remoteState } from "../status/remote-state.ts";
 import type { MetricsWriter } from "./catalogue.ts";
-import { pendingAgeSeconds, pendingBytes, rttSeconds, scrapeTrafficClasses, stillOpen } from "./gateways.ts";
+import { scrapeSessions, scrapeTrafficClasses, stillOpen } from "./gateways.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 
 /** The maximum number of leaf nodes that get series. It also applies, separately, to remotes and to
@@ -48,15 +48,10 @@ function scrapeLink(
   const totals = new LinkTotals(past.leafs.get(key), sessions);
   const open = sessions.filter(({ ready, closing }) => ready && closing === null);
   scrape.add("isthmus_leaf_links", of, open.filter(({ disconnectedAt }) => disconnectedAt === NEVER).length);
-  scrape.add("isthmus_leaf_rtt_seconds", of, rttSeconds(open));
-  scrape.add("isthmus_leaf_pending_bytes", of, pendingBytes(open));
-  scrape.add("isthmus_leaf_pending_age_seconds", of, pendingAgeSeconds(open, core.now()));
+  scrapeSessions(scrape, "leaf", of, open, totals, core.now());
   let interest = 0;
   for (const { rows } of open) interest += rows.count;
   scrape.add("isthmus_leaf_interest", of, interest);
-  for (const [reason, count] of totals.closed) {
-    scrape.add("isthmus_leaf_closed_total", withLabels(of, { reason }), count);
-  }
   scrapeTraffic(scrape, of, totals);
   const link = core.options.leaf?.limits.link ?? ONE_TRAFFIC_CLASS;
   scrapeTrafficClasses(scrape, "leaf", of, link, open, totals.losses);
@@ -68,7 +63,6 @@ function scrapeTraffic(scrape: MetricsWriter, of: Labels, totals: LinkTotals): v
   scrape.add("isthmus_leaf_messages_total", outgoing, totals.counters[Count.OutMessages]!);
   scrape.add("isthmus_leaf_payload_bytes_total", incoming, totals.counters[Count.InBytes]!);
   scrape.add("isthmus_leaf_payload_bytes_total", outgoing, totals.counters[Count.OutBytes]!);
-  scrape.add("isthmus_leaf_sent_wire_bytes_total", of, totals.wireBytes);
   scrapeCompression(scrape, "isthmus_leaf_compression_bytes_total", of, totals);
   const drops = { ...totals.losses.byCause(), payload_too_large: totals.counters[Count.TooLarge]! };
   for (const [cause, messages] of Object.entries(drops)) {
