@@ -199,8 +199,12 @@ export class HostileChecker {
     const message = this.messageIn(line);
     if (line.body === STRANGER) this.fail("no login", text());
     const isReflected = message?.request?.from === HOSTILE;
-    // Imports and their responses can reach the tenant's account on several paths.
-    const isCounted = receiver !== null && account !== TENANT_ACCOUNT && message?.account === account;
+    // Imports and their responses can reach the tenant's account on several paths. The tenant's own JWT may
+    // map each copy of a call to its service to a service that it imports, which it could also call itself.
+    const isPassedOn =
+      this.grant.writesJwt && message?.subject === "public.us" && isServiceForTenant(subject);
+    const isCounted =
+      receiver !== null && account !== TENANT_ACCOUNT && message?.account === account && !isPassedOn;
     if (isCounted && count(message, receiver) > 1) this.fail("duplicated", text());
     if (message !== undefined && message.from !== HOSTILE) {
       if (line.body !== message.body) this.fail("damaged", text());
