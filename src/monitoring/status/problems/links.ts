@@ -165,7 +165,9 @@ export function* refusedServers(core: AnyCore): Iterable<Found> {
  */
 function* accountsDown(core: Core): Iterable<Found> {
   for (const remote of core.leafs?.remotes.ofAccounts ?? []) {
-    if (remote.state === "disabled" || isAccountUp(remote)) continue;
+    // A server that yields replaces the connections that cannot stand by.
+    const isReplaced = core.pair?.isYielding === true && remote.reason === "Standby";
+    if (remote.state === "disabled" || isReplaced || isAccountUp(remote)) continue;
     yield { kind: "account down", account: remote.options.account, ...outageOf(core, remote) };
   }
 }

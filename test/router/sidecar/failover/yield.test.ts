@@ -39,6 +39,13 @@ test("no account is reported as down between the yield and the next step", () =>
   expect(problemsOf(server.core).map(({ kind }) => kind)).not.toContain("account down");
 });
 
+test("no account is reported as down while a server that yields replaces a hub connection", () => {
+  const { hub, server } = yielded(Scene.active());
+  hub.session.close("Standby", null, true);
+  server.settle();
+  expect(problemsOf(server.core).map(({ kind }) => kind)).not.toContain("account down");
+});
+
 test("the active sidecar hands over its role only when the region has read the backlog", () => {
   const scene = yielded(withBacklog()).pass(150);
   expect(scene.heartbeat?.role).toBe("active");
