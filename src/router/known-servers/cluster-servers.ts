@@ -16,6 +16,15 @@ import { ABSENT_MILLIS, hostIn, ownNameOf, PLANNED_MILLIS, type ServerState } fr
 /** A configured route that is first dialed later than this after the start was added by a reload. */
 const START_MILLIS: Millis = 5_000;
 
+/** A server that has announced its stop closes its routes. If it refuses a new one, it is running again, and
+ *  its absence is no longer planned. */
+const CLOSES: readonly unknown[] = ["Client Closed", "Read Error"] satisfies LinkFault["reason"][];
+const REFUSALS: readonly unknown[] = [
+  "TLS Handshake Failure",
+  "Authentication Failure",
+  "Cluster Name Conflict",
+] satisfies LinkFault["reason"][];
+
 interface Entry {
   readonly id: string;
   readonly name: string;
@@ -146,13 +155,15 @@ export class ClusterServers {
     this.update();
     const failing = this.#failing;
     const known = this.#entries.map((entry): ClusterServer => {
-      const { name, address, url, since, isLeaving, closed, learned } = entry;
+      const { name, address, url, since, closed, learned } = entry;
       const server = { name: name || hostIn(address), host: hostIn(address), since };
       if (since === null) return { ...server, state: "up" };
       const listed = failing.find((each) => each.server === url || leadsTo(each, entry));
       const isUnmet = closed === undefined && learned?.isExplicit === false && listed === undefined;
       const remote = listed ?? (isUnmet || learned?.outage.attempts ? learned : undefined);
-      const fault = remote === undefined ? closed : faultOf(remote);
+      const failure = remote === undefined ? closed : faultOf(remote);
+      const isLeaving = entry.isLeaving && !REFUSALS.includes(failure?.reason);
+      const fault = isLeaving && CLOSES.includes(failure?.reason) ? undefined : failure;
       const state = absence(now - since, isLeaving);
       return { ...server, state, isLeaving, fault, ...(isUnmet && { advertised: address }) };
     });

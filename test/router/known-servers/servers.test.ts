@@ -195,10 +195,10 @@ describe("another box", () => {
   function listing() {
     const box = new Box("gw-1", { gateway: null, route: { urls: [url("gw-1", 6222), url("gw-2", 6222)] } });
     box.core.start(box.now);
-    const pass = (seconds: number): void => {
+    const pass = (seconds: number, failure = REFUSED_DIAL): void => {
       for (let i = 0; i < seconds; i++) {
         for (const remote of box.routeDials.splice(0))
-          box.core.routes.dialFailed(remote, REFUSED_DIAL, box.now);
+          box.core.routes.dialFailed(remote, remote.url.host === "gw-2" ? failure : REFUSED_DIAL, box.now);
         box.pass(1);
       }
     };
@@ -248,6 +248,26 @@ describe("another box", () => {
     expect([[...box.everReported], box.status.notices?.length]).toEqual([[], 1]);
     pass(10);
     expect(box.problems).toEqual([expect.stringMatching(MISSING)]);
+  });
+
+  test("that was drained is not said to have a broken connection", () => {
+    const { box, join } = listing();
+    const route = join();
+    route.send(LAME_DUCK);
+    route.disconnect();
+    expect(box.status.notices?.filter(({ about }) => about === "gw-2")).toMatchObject([
+      { reason: "not connected to gw-2 of this cluster, which has announced its stop" },
+    ]);
+  });
+
+  test("that returns from a drain with a bad certificate is a problem within a minute", () => {
+    const { box, pass, join } = listing();
+    const route = join();
+    route.send(LAME_DUCK);
+    route.disconnect();
+    pass(10);
+    pass(45, { ...REFUSED_DIAL, reason: "TLS Handshake Failure", why: "certificate has expired" });
+    expect(box.status.problems).toMatchObject([{ about: "gw-2", code: "TLS Handshake Failure" }]);
   });
 
   test.each(["before", "after"])("is forgotten if its route is removed %s it is drained", (when) => {

@@ -42,7 +42,8 @@ export function* clusterServers(core: Core): Iterable<Found> {
   const unseen = absent.length === 0 ? [] : core.knownServers.unseen();
   for (const server of absent) {
     const { state, fault, advertised, awaitedAt, isLeaving } = server;
-    const peer = `${serversText([server])} of this cluster${advertised ? `, which advertises ${advertised}` : ""}`;
+    const fact = advertised ? `advertises ${advertised}` : isLeaving ? "has announced its stop" : "";
+    const peer = `${serversText([server])} of this cluster${fact && `, which ${fact}`}`;
     const silence = awaitedAt ? `: it does not connect to this server, which advertises ${awaitedAt}` : "";
     const isCause = unseen.length > 0 && !isLeaving;
     const effect = isCause ? `; so no messages arrive from ${namesText(unseen)}` : "";
