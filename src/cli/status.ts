@@ -126,7 +126,9 @@ function problemLines(found: Findings, columns: number, limit: number): string[]
   ]);
   const rest = ordered.slice(limit);
   if (rest.length === 0) return shown;
-  const names = [...new Set(rest.map(({ kind, region }) => `${kind} in ${region}`))].join(", ");
+  const nameOf = ({ kind, region, about }: RegionProblem): string =>
+    kind.startsWith("region ") ? `${kind}: ${about}` : `${kind} in ${region}`;
+  const names = [...new Set(rest.map(nameOf))].join(", ");
   return [
     ...shown,
     "",

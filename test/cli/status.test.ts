@@ -102,6 +102,12 @@ test("many problems stay on one screen, each kind in each region first, and --al
   expect(linesOf(problems, REGIONS, true).filter((line) => line.includes(": #"))).toHaveLength(1_000);
 });
 
+test("a region that is down is named among the entries that do not fit, and not the region that says so", () => {
+  const many = Array.from({ length: 8 }, (_, at) => ({ ...PROBLEM, kind: `kind ${at}` }));
+  const down = { ...PROBLEM, kind: "region down", region: "east", about: "west" };
+  expect(linesOf([...many, down]).join(" ")).toMatch(/--all shows: .*region down: +west/);
+});
+
 test("a pipe gets every problem, name and incident, each on one line", () => {
   const servers = Array.from({ length: 12 }, (_, at) => `gw-${at}`);
   const [name, reason] = ["w".repeat(200), "the connection was refused ".repeat(10).trim()];

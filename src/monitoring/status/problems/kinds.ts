@@ -86,7 +86,7 @@ export const REMEDIES = {
   "account name differs":
     "spell it alike in both regions; if they are different accounts, leave it out of accounts in gateway.gateways",
   "settings differ":
-    "make that part of the file the same on these servers, and reload; this entry clears when all have reloaded",
+    "isthmus plan -c with another server's file lists the differences; correct the wrong file, and reload that server",
   "credentials unusable":
     "replace the file with readable, valid credentials of this account alone, or remove it",
   "credentials expire": "replace the file with new credentials of this account; no reload is needed",
@@ -185,7 +185,7 @@ export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/^Dial Failed.*own gateway port/, "open that region's gateway port in the firewalls along the path"],
   [
     /it may require TLS/,
-    "if the other side uses TLS, add gateway.tls here, or cluster.tls for a route; otherwise check that it responds, and check the network",
+    "if the other side uses TLS, give the dialer gateway.tls, or cluster.tls for a route; otherwise check that it responds, and check the network",
   ],
   [
     /does not look like a TLS handshake|port has no TLS/,
@@ -206,7 +206,7 @@ export const CAUSE_REMEDIES: readonly (readonly [RegExp, string])[] = [
   [/^: .* does not connect to this server, so/, REMEDIES["server cut off"]],
   [
     /^(Authentication (Failure|Expired)|Credentials Revoked|: Authorization Violation)/,
-    "one side refuses the login: correct the user, password or credentials on the side that dials, or allow them on the other",
+    "one side refuses the login: compare the user, password or credentials at both ends, which for a route are in cluster.authorization",
   ],
   [
     /TLS handshake.*(timeout|closed)|closed during the handshake/,
@@ -255,7 +255,7 @@ export function remedyOf(kind: Found["kind"], code = "", reason = ""): string {
   // With a code, the problem is a failed connection, for which the remedies of some kinds would not help.
   const remedy = ofCause ?? REMEDIES[(code !== "" && AS_OUTAGE[kind]) || kind];
   const mayBeGone = kind === "server missing" && UNANSWERED.test(code) && !/dismiss|TLS/.test(remedy);
-  return mayBeGone ? `${remedy}; if it is gone, run isthmus dismiss` : remedy;
+  return mayBeGone ? `${remedy}; if it is gone, run isthmus dismiss with its name` : remedy;
 }
 
 /** Whether we know this kind. A report may contain other kinds if its sender is newer or malicious. */

@@ -32,7 +32,7 @@ export function* processProblems({ reloadFailed, notAfter }: Running, date: Mill
     yield { kind: "reload failed", reason: "the last reload failed, so an older configuration is in use" };
   for (const [about, at] of Object.entries(notAfter)) {
     if (at == null || at - date >= EXPIRY_WARNING_MILLIS) continue;
-    const reason = `the ${about} certificate ${at <= date ? "has expired" : "expires"} on ${dayText(at)}`;
+    const reason = `the ${about} certificate ${at <= date ? "has expired, as of" : "expires on"} ${dayText(at)}`;
     yield { kind: "certificate expires", about, reason, ...(at <= date ? { code: EXPIRED } : {}) };
   }
 }
