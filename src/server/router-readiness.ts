@@ -148,7 +148,9 @@ export class Readiness {
   /** Names the listed boxes and regions that are down, unless other servers report what they reach. #behind()
    *  has then found that the same ones are down for them too. */
   #unconfirmed(): string | null {
-    const { pair, routes, knownServers } = this.core;
+    const { pair, routes, knownServers, failover } = this.core;
+    // A sidecar outside a pair has no successor to protect, and nobody who could confirm an outage.
+    if (pair === null && failover.hubs.keys().some(({ isSidecarLink }) => isSidecarLink)) return null;
     // A server sends its INFO before it checks our login, and checking a hashed password takes a while.
     const early = routes.servers.find(({ solicited, isMutual }) => solicited !== null && !isMutual);
     if (early !== undefined) return `waiting for "${early.peer.serverName}" to accept the route`;

@@ -238,3 +238,10 @@ describe("a drain", () => {
     ]);
   });
 });
+
+test("a sidecar that has no standby is ready while a region that is being added is still down", () => {
+  const sidecar = new Box("east", { ...WITH_B, leaf: { remotes: [{}] } });
+  sidecar.hub("cluster");
+  sidecar.failDial("B");
+  expect(readiness(sidecar)).toEqual([null, null]);
+});
