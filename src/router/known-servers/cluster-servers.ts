@@ -163,8 +163,8 @@ export class ClusterServers {
       const remote = listed ?? (isUnmet || learned?.outage.attempts ? learned : undefined);
       const failure = remote === undefined ? closed : faultOf(remote);
       const isLeaving = entry.isLeaving && !REFUSALS.includes(failure?.reason);
-      const fault = isLeaving && CLOSES.includes(failure?.reason) ? undefined : failure;
       const state = absence(now - since, isLeaving);
+      const fault = isLeaving && state === "away" && CLOSES.includes(failure?.reason) ? undefined : failure;
       return { ...server, state, isLeaving, fault, ...(isUnmet && { advertised: address }) };
     });
     const unknown = this.#unanswered.map((remote): ClusterServer => {

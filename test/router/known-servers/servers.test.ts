@@ -260,6 +260,15 @@ describe("another box", () => {
     ]);
   });
 
+  test("that closes every route after a drain gets that cause once its two minutes are over", () => {
+    const { box, pass, join } = listing();
+    const route = join();
+    route.send(LAME_DUCK);
+    route.disconnect();
+    pass(130, { ...REFUSED_DIAL, reason: "Read Error", why: "connection reset" });
+    expect(box.status.problems).toMatchObject([{ about: "gw-2", code: "Read Error" }]);
+  });
+
   test("that returns from a drain with a bad certificate is a problem within a minute", () => {
     const { box, pass, join } = listing();
     const route = join();
