@@ -245,8 +245,9 @@ describeUnless(whyNoCluster() ?? whyNo(EXPORTER, findTool(EXPORTER)), "gateway b
     await underTraffic(2, async () => {
       values.setIn(["config", "merge", "count_traffic"], false);
       await deploy(NEXT_VERSION);
+      // The pods get the new file at different times, and each also shows the other's problem.
       await eventually(
-        async () => expect((await follow(STATUS!)).out).toContain("reload failed"),
+        async () => expect((await follow(STATUS!)).out).toMatch(/reload failed.*\n +at east-0, east-1:/),
         WAIT_MILLIS,
       );
       expect((await follow(STATUS!.replace("status", "plan"))).out).toContain("count_traffic");
