@@ -146,7 +146,8 @@ async function reload(box: Member, change: (config: JsonObject) => JsonObject): 
 }
 
 async function drain(box: Member): Promise<void> {
-  await commandAt(box, "drain");
+  const { code, err } = await commandAt(box, "drain");
+  if (code !== 0) throw new Error(`${box.name} refuses the drain: ${err}`);
   await until(`${box.name} has stopped`, () => !box.running, WAIT_MILLIS);
   await restart(box, "readyz");
 }
