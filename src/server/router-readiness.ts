@@ -3,6 +3,7 @@
 // docs/develop/decisions/0044-readiness.md.
 
 import type { Remote } from "../connection/dialing/remotes.ts";
+import { urlKey } from "../connection/gateway/options.ts";
 import type { DownReason } from "../connection/session/close.ts";
 import { type Millis, NEVER } from "../lib/clock.ts";
 import { isOwnRegion, regionOf } from "../lib/region-name.ts";
@@ -148,9 +149,8 @@ export class Readiness {
   /** Names the listed boxes and regions that are down, unless other servers report what they reach. #behind()
    *  has then found that the same ones are down for them too. */
   #unconfirmed(): string | null {
-    const { pair, routes, knownServers, failover } = this.core;
-    // A sidecar outside a pair has no successor to protect, and nobody who could confirm an outage.
-    if (pair === null && failover.hubs.keys().some(({ isSidecarLink }) => isSidecarLink)) return null;
+    const { pair, routes, knownServers } = this.core;
+    if (this.#isOnlySidecar) return null;
     // A server sends its INFO before it checks our login, and checking a hashed password takes a while.
     const early = routes.servers.find(({ solicited, isMutual }) => solicited !== null && !isMutual);
     if (early !== undefined) return `waiting for "${early.peer.serverName}" to accept the route`;
@@ -170,6 +170,16 @@ export class Readiness {
         ? "no other server confirms an outage"
         : `it is unknown what "${silent.peer.serverName}" reaches`;
     return `missing connections, and ${why}: ${firstOf(down)}`;
+  }
+
+  /** A sidecar that neither lists nor has met another one has no successor to protect, and nobody who could
+   *  confirm an outage. */
+  get #isOnlySidecar(): boolean {
+    const { pair, failover, gateways } = this.core;
+    if (!failover.hubs.keys().some(({ isSidecarLink }) => isSidecarLink)) return false;
+    const { identity, remotes } = gateways!.options;
+    const urls = remotes.flatMap(({ name, urls }) => (isOwnRegion(identity.gateway, name) ? urls : []));
+    return (pair?.election.peer ?? null) === null && urls.every((url) => urlKey(url) === identity.url);
   }
 
   /** Explains why a box without any route is not merely the first to start: another box is running, but the

@@ -263,6 +263,13 @@ describeWith("a new server", ["isthmus", "2.15"], () => {
     await eventually(async () => expect((await commandAt(first, "drain")).code).toBe(0));
   });
 
+  test("that is the only one of its region passes healthcheck while another region is down", async () => {
+    const layout = { ...LAYOUT, east: ["east/1"], except: { WEST: { stopped: true } } };
+    await using world = await World.start(descriptionOf(layout));
+    const { code } = await commandAt(world.member("east/1"), "healthcheck", "--ready", "--timeout", "20");
+    expect(code).toBe(0);
+  });
+
   test("is never ready beside a server whose name does not belong to its pair", async () => {
     const layout = { ...LAYOUT, east: ["east-1", "east-2"], except: { "east-2": { stopped: true } } };
     await using world = await World.start(descriptionOf(layout));
