@@ -77,7 +77,7 @@ export class FlowQueue {
   /** The part of `heldBytes` that is bookkeeping. */
   #tableBytes = 0;
   readonly #lines = new WaitingLines();
-  readonly #line = new WrittenLine();
+  #line = new WrittenLine();
   readonly #publisher: Publisher;
   readonly #out = new DequeueBuffer();
   #drainRate = new DrainRate();
@@ -92,11 +92,19 @@ export class FlowQueue {
     readonly core: FlowCore,
     public options: LinkOptions,
     /** True if messages name their account, as they do between gateways. */
-    private readonly namesAccounts: boolean,
+    private namesAccounts: boolean,
   ) {
     this.drops = new Drops(core);
     this.#publisher = new Publisher(core);
     this.configure(options);
+  }
+
+  /** Makes this the queue of a route, before its first message. `account` is the id of a dedicated route's
+   *  account, or 0 if the messages name theirs. */
+  carryRoute(account: number): void {
+    this.#line = new WrittenLine(true);
+    this.namesAccounts = account === 0;
+    this.account = account;
   }
 
   get trafficClasses(): readonly TrafficClass[] {

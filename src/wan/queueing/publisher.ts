@@ -139,7 +139,8 @@ export class Publisher {
     this.subjectTo = line.subjectTo;
     const replyTo = line.replyEnd(buf);
     const replyFrom = serverReplyAt(buf, line.replyFrom, replyTo);
-    if (readsCaller && namesAccount && line.headersTo > line.headersFrom) {
+    // A leaf node may know an account by another name, so the caller is not read on its connection.
+    if (readsCaller && (namesAccount || line.isOfRoute) && line.headersTo > line.headersFrom) {
       this.#readCaller(buf, line, isServiceReply(buf, replyFrom, replyTo));
       if (this.account === UNKNOWN_ACCOUNT) return;
     }
@@ -147,9 +148,7 @@ export class Publisher {
     this.#replyFrom = replyFrom;
     this.#numbersFrom = consumerTo;
     this.#numbersTo = replyTo;
-    // A route's lines have other forms, which WrittenLine cannot read, so they all stay in one flow.
-    if (!namesAccount && id === 0) this.kind = FlowKind.Clients;
-    else this.kind = consumerTo > replyFrom ? FlowKind.Consumer : this.#kindOf(buf, line);
+    this.kind = consumerTo > replyFrom ? FlowKind.Consumer : this.#kindOf(buf, line);
     if (this.kind === FlowKind.Clients) return;
     this.flowKey = this.subjectKey = hashBytes(0, buf, this.subjectFrom, this.subjectTo);
     if (this.kind === FlowKind.Consumer) this.flowKey = hashBytes(0, buf, replyFrom, consumerTo);

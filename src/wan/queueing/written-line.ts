@@ -20,7 +20,8 @@ const CRLF_BYTES = 2;
 export class WrittenLine {
   /** False for control lines such as PING and RS+. */
   isMessage = false;
-  /** The account's range. It is empty on a leaf node connection, whose lines name no account. */
+  /** The account's range. It is empty on a leaf node connection or a dedicated route, whose lines name no
+   *  account. */
   accountFrom = 0;
   accountTo = 0;
   subjectFrom = 0;
@@ -35,8 +36,12 @@ export class WrittenLine {
   /** Where the next line begins. */
   end = 0;
 
+  /** `isOfRoute` is true for the lines of a route, where LMSG begins with the leaf node's cluster and always
+   *  has a header size. Source: route.md §4. */
+  constructor(readonly isOfRoute = false) {}
+
   /** @hot Reads the line at `at`. `namesAccount` is true if messages name their account, as they do between
-   *  gateways. */
+   *  gateways and on most routes. */
   read(buf: Uint8Array, at: number, namesAccount: boolean): void {
     this.isMessage = isMessage(buf, at);
     if (!this.isMessage) {
@@ -44,7 +49,9 @@ export class WrittenLine {
       assert(this.end > at + 1, "a written line ends with CRLF");
       return;
     }
-    this.accountFrom = this.accountTo = this.subjectFrom = at + VERB_BYTES;
+    const hasOrigin = this.isOfRoute && buf[at] === L;
+    const namesFrom = hasOrigin ? tokenEnd(buf, at + VERB_BYTES, buf.length) + 1 : at + VERB_BYTES;
+    this.accountFrom = this.accountTo = this.subjectFrom = namesFrom;
     if (namesAccount) {
       this.accountTo = tokenEnd(buf, this.accountFrom, buf.length);
       this.subjectFrom = this.accountTo + 1;
@@ -60,7 +67,7 @@ export class WrittenLine {
     for (let unit = 1; buf[space] !== SP; unit *= 10) size += (buf[space--]! - ZERO) * unit;
     this.size = size;
     this.end = newline + 1 + size + CRLF_BYTES;
-    const hasHeaders = buf[at] === H;
+    const hasHeaders = hasOrigin || buf[at] === H;
     const lastSpace = space;
     if (hasHeaders) while (buf[--space] !== SP);
     this.headersFrom = newline + 1;

@@ -137,10 +137,15 @@ function* highBacklog(core: AnyCore): Iterable<Found> {
   yield { kind: "backlog high", ...whose, ...(core.isTunnel ? { hop: "WAN" } : {}), reason };
 }
 
-/** Groups the queues by peer and account, because a tunnel has several connections to one region. */
+/** Groups the queues by peer and account, because a tunnel or a pool has several connections to one. */
 function queuesByLink(core: AnyCore): [Whose, FlowQueue[]][] {
-  const links = Map.groupBy(senders(core), ([, { account, about }]) => `${account} ${about}`);
-  return Array.from(links.values(), (all) => [all[0]![1], all.flatMap(([{ egress }]) => egress.queue ?? [])]);
+  const routes = core.isTunnel ? [] : core.routes.ready;
+  const all = [
+    ...senders(core),
+    ...routes.map((each): SendingLink => [each, { about: each.peer.serverName }]),
+  ];
+  const links = Map.groupBy(all, ([, { account, about }]) => `${account} ${about}`);
+  return Array.from(links.values(), (own) => [own[0]![1], own.flatMap(([{ egress }]) => egress.queue ?? [])]);
 }
 
 /** The links on which this server sends messages. */
