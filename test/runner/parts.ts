@@ -59,7 +59,7 @@ const isSlow = matching(
   "test/simulation/**",
   "test/tunnel/**/{bad-*,failover,fast-link,congested-link}.test.ts",
   "test/cli/**/{life,process,watch}.test.ts",
-  "**/{*-fuzz,*-property,backpressure,fast-path*,flows,hostile*,repeated,server-load}.test.ts",
+  "**/{*-fuzz,*-property,backpressure,fast-path*,flows,hostile*,repeated,senders,server-load}.test.ts",
 );
 
 /** These take more than a minute and a half, so they start first. The runner prints each file's time. */

@@ -17,6 +17,7 @@ import type { LineReader } from "../../protocol/line-reader.ts";
 import type { S2Buffers } from "../../protocol/s2/s2-buffers.ts";
 import type { S2Compressor } from "../../protocol/s2/s2-compressor.ts";
 import type { Backpressure } from "../../wan/queueing/backpressure.ts";
+import type { DirtyList } from "../../wan/queueing/egress.ts";
 import type { InterestKind, Kind } from "./kind.ts";
 import type { ReadGate } from "./read-gate.ts";
 import type { Session } from "./session.ts";
@@ -35,6 +36,7 @@ export interface SessionBase {
   readonly filters: SharedFilters;
   readonly refusals: Refusals;
   readonly backpressure: Backpressure;
+  readonly dirties: DirtyList;
   /** Counts traffic by subject, and is null if that is turned off. Monitoring replaces the meter every few
    *  seconds. */
   readonly meter: TrafficMeter | null;

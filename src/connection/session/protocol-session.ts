@@ -10,6 +10,7 @@ import {
   SERVER_LINE_BYTES,
   SERVER_PAYLOAD_BYTES,
 } from "../../lib/limits.ts";
+import { authority } from "../../lib/system-error.ts";
 import { readObject } from "../../protocol/documents.ts";
 import { FAULTS, type FaultName, WireError } from "../../protocol/fault.ts";
 import type { Frame } from "../../protocol/frame.ts";
@@ -17,6 +18,7 @@ import { LineReader } from "../../protocol/line-reader.ts";
 import { OP_VERBS, Op } from "../../protocol/op.ts";
 import { STAGED_BYTES_MAX } from "../../protocol/scanner.ts";
 import type { Verb } from "../../protocol/verbs.ts";
+import { FlowSender } from "../../wan/queueing/sender.ts";
 import type { SessionBase, SessionCore } from "./core.ts";
 import { type Decide, HeldInput } from "./held-input.ts";
 import type { ResumableRequest } from "./resumable-state.ts";
@@ -48,6 +50,15 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     super(connection, pings);
     this.reader = new LineReader(verbs, core);
     this.reader.messageFault = "message-early";
+  }
+
+  /** Gives this connection's messages a flow of their own on congested links. `name` may be "". The system
+   *  account's messages stay in one flow, because they cause events that must stay in order. */
+  protected beginSending(account: number, what: "client" | "edge server", name: string): void {
+    if (this.core.isSystem(account)) return;
+    const named = name === "" ? what : `${what} "${truncatedText(name)}"`;
+    const words = `the ${named} at ${authority(this.remote.ip, this.remote.port)}`;
+    this.source.sender = new FlowSender(this.id, this.core.accounts.text(account), words);
   }
 
   /** Handles the message in the frame. */
@@ -85,6 +96,8 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
       this.reader.feed(plain);
       this.readLines(now);
     } finally {
+      // An exception may have interrupted a delivery.
+      this.core.dirties.sender = null;
       gate.leave();
     }
     // A closing session stops in the middle of the chunk, which the caller is about to reuse.
@@ -110,10 +123,12 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
   /** @hot Handles the message in the frame, and then the following messages that the fast path can
    *  forward. */
   #forward(now: Millis): void {
-    const { backpressure } = this.core;
+    const { backpressure, dirties } = this.core;
     const { size } = this.core.frame;
     backpressure.begin(this.source, now);
+    dirties.sender = this.source.sender;
     this.onMessage(now);
+    dirties.endDelivery(1);
     const copies = backpressure.end();
     if (size > STAGED_BYTES_MAX) this.#flushIfDue(size * copies);
     if (this.source.wasPaused && this.allowance.isLimited) this.allowance.stop();
@@ -179,7 +194,9 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     if (this.closing !== null || this.isTraced || reader.messageFault !== null || this.isUnauthenticated)
       return;
     if (!this.#fastPathBackoff.shouldTry(reader.stage())) return;
+    this.core.dirties.sender = this.source.sender;
     const messages = this.fastPath(now);
+    this.core.dirties.endDelivery(messages);
     this.#fastPathBackoff.record(messages);
     this.allowance.spend(messages >> FAST_SHIFT);
   }

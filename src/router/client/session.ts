@@ -352,6 +352,7 @@ export class ClientSession extends ProtocolSession {
     this.#grant({ publish, subscribe, allowResponses: responses ?? null });
     this.#limit(limits ?? null);
     this.reader.bind(account);
+    this.beginSending(account, "client", this.clientName);
     this.#connected = true;
     this.reader.messageFault = null;
     this.reader.lineMax = this.options.maxControlLine;

@@ -159,6 +159,7 @@ export class LeafAccepted extends LeafSession {
     this.identified({ ...names, ...role, version, proto, headers });
     if (this.encoder === null && asked.compressMode !== "") this.compression = asked.compressMode;
     this.bind(login.account);
+    this.beginSending(login.account, "edge server", this.peer.serverName);
     this.reader.lineMax = this.limits.maxControlLine;
     const responses = login.responses ?? null;
     const answers = responses && new ResponsePermissions(responses, () => this.core.now());

@@ -9,6 +9,8 @@ import type { Loss } from "./losses.ts";
 import type { TrafficClassOptions } from "./options.ts";
 import { FlowKind, type Publisher } from "./publisher.ts";
 import type { Redeliveries } from "./redeliveries.ts";
+import type { FlowSender } from "./sender.ts";
+import { SenderFlows } from "./sender-flows.ts";
 import type { BandShares, Share } from "./shares.ts";
 import { WaitingMessages } from "./waiting-messages.ts";
 
@@ -56,6 +58,8 @@ export interface WaitingAccount {
   /** After one of its messages was refused, further ones are refused while the link holds more than this many
    *  bytes. Infinity while nothing is refused. */
   refusesAbove: number;
+  /** The flow that was the largest when a message was last added to it. */
+  largestFlow: Flow | null;
 }
 
 /**
@@ -66,8 +70,11 @@ export class Backlog {
   bytes = 0;
   /** The loss record to which this backlog's dropped messages were last added. */
   loss: Loss | null = null;
-  /** The flow of everything that the account's clients publish. */
+  /** The flow of what the account's clients publish, if we cannot tell them apart. That is so for all that
+   *  arrives from a nats-server's gateway, route or hub. */
   readonly clients = new Flow(this, 0);
+  /** The flows of this server's own clients and edge servers. It is null until one of them has a message. */
+  senders: SenderFlows | null = null;
   /** Sequence numbers in `clients`: of the last message, and of the last `$JS.ACK`. Both ignore messages that
    *  travel in the system account, such as JetStream API calls. */
   lastPublished = 0;
@@ -104,9 +111,9 @@ export class Backlog {
 
   /** The flows in which messages wait. */
   get flows(): Flow[] {
-    return [this.clients, this.overflow, this.metaLog, ...this.#flows.values()].filter(
-      ({ count }) => count > 0,
-    );
+    const { clients, overflow, metaLog, senders } = this;
+    const all = [clients, overflow, metaLog, ...this.#flows.values(), ...(senders?.all ?? [])];
+    return all.filter(({ count }) => count > 0);
   }
 
   /** Returns the arrival time of the oldest message, or `now` if there is none. */
@@ -116,18 +123,20 @@ export class Backlog {
 
   /** Chooses the flow for the message that the Publisher has just read, which has the sequence number
    *  `number`. That flow is made to follow any other flow that holds messages which this message must not
-   *  overtake. */
-  flowFor({ kind, flowKey, subjectKey }: Publisher, number: number): Flow {
-    if (kind === FlowKind.Clients) return this.clients;
+   *  overtake. The messages up to `lastResorted` have lost their senders when they were sorted again. */
+  flowFor({ kind, flowKey, subjectKey, sender }: Publisher, number: number, lastResorted: number): Flow {
+    if (kind === FlowKind.Clients) return this.#flowOfSender(sender, number, lastResorted);
     if (kind === FlowKind.MetaLog) return this.metaLog;
     // Each response has a unique subject, so tracking them would let one tenant's requests fill #subjects.
     if (kind === FlowKind.Responses || kind === FlowKind.UnknownCaller) return this.#flowWithKey(flowKey);
     const last = this.#subjects.get(subjectKey);
     const waits = last !== undefined && last.flow.oldestNumber <= last.number;
-    let own = kind === FlowKind.OtherStatus ? this.clients : this.#flows.get(flowKey);
+    let own = this.#flows.get(flowKey);
     if (waits && (kind === FlowKind.Status || kind === FlowKind.OtherStatus)) own = last.flow;
+    else if (kind === FlowKind.OtherStatus) own = this.#flowOfSender(sender, number, lastResorted);
     const isTracked = last !== undefined || this.#hasRoomForSubject();
-    const flow = isTracked ? (own ?? this.#flowWithKey(flowKey)) : this.overflow;
+    // A sender's flow was chosen for this very message, so the message must not go elsewhere.
+    const flow = isTracked || own?.isOfSenders ? (own ?? this.#flowWithKey(flowKey)) : this.overflow;
     if (own !== undefined) flow.follow(own);
     if (waits) flow.follow(last.flow, last.number);
     flow.follow(this.overflow);
@@ -138,6 +147,19 @@ export class Backlog {
       this.#subjects.set(subjectKey, { flow, number });
       this.tables.bytes += TABLE_BYTES.entry;
     }
+    return flow;
+  }
+
+  #flowOfSender(sender: FlowSender | null, number: number, lastResorted: number): Flow {
+    if (sender === null) return this.clients;
+    if (this.senders === null) {
+      this.senders = new SenderFlows((each) => new Flow(this, 0, each), this.tables);
+      this.tables.bytes += TABLE_BYTES.flow;
+    }
+    const known = this.senders.find(sender);
+    if (known !== undefined) return known;
+    const flow = this.senders.flowFor(sender, number);
+    if (lastResorted > 0) flow.followNextOf(this.clients, number, lastResorted);
     return flow;
   }
 
@@ -176,7 +198,8 @@ export class Backlog {
   /** Forgets an empty flow, unless the scheduler still lists it among the live or the catch-up flows. */
   forget(flow: Flow): void {
     if (this.shares.live.flows.has(flow) || this.shares.catchUp.flows.has(flow)) return;
-    if (this.#flows.get(flow.key) === flow) {
+    if (flow.sender !== null) this.senders!.forget(flow);
+    else if (this.#flows.get(flow.key) === flow) {
       this.#flows.delete(flow.key);
       this.tables.bytes -= TABLE_BYTES.flow;
       flow.forgetLeaders();
@@ -236,6 +259,8 @@ export class Flow extends WaitingMessages {
   share: Share | null = null;
   /** The sequence number of the last message that is catch-up traffic. */
   lastCatchUp = 0;
+  /** Whether one of its messages was dropped because the link was over its limit. */
+  wasRefused = false;
   /** The recently sent deliveries, for detecting redundant copies. It is null until a redelivery enters this
    *  flow. */
   redeliveries: Redeliveries | null = null;
@@ -246,8 +271,15 @@ export class Flow extends WaitingMessages {
   constructor(
     readonly backlog: Backlog,
     readonly key: number,
+    /** The client or edge server whose flow this is. */
+    readonly sender: FlowSender | null = null,
   ) {
     super();
+  }
+
+  /** Whether the flow belongs to one or more of this server's own clients and edge servers. */
+  get isOfSenders(): boolean {
+    return this.sender !== null || this === this.backlog.senders?.shared;
   }
 
   get isEmpty(): boolean {
@@ -278,10 +310,10 @@ export class Flow extends WaitingMessages {
   }
 
   /** Makes our messages numbered `first` or higher wait for everything now queued in `other`, and for the
-   *  messages that `other` is itself waiting for. */
-  followNextOf(other: Flow, first: number): void {
-    this.follow(other, other.lastNumber, first);
-    for (const [leader, { last }] of other.#leaders ?? []) this.follow(leader, last, first);
+   *  messages that `other` is itself waiting for. Messages numbered above `upTo` are left out. */
+  followNextOf(other: Flow, first: number, upTo = Number.POSITIVE_INFINITY): void {
+    this.follow(other, Math.min(other.lastNumber, upTo), first);
+    for (const [leader, { last }] of other.#leaders ?? []) this.follow(leader, Math.min(last, upTo), first);
   }
 
   /** The flow that must send before this one, or null if there is none. Of several such flows, it is the one
@@ -291,7 +323,7 @@ export class Flow extends WaitingMessages {
     const own = this.oldestNumber;
     let oldest: Flow = this;
     for (const [leader, { first, last }] of this.#leaders) {
-      if (leader.oldestNumber > last) this.#unfollow(leader);
+      if (leader.oldestNumber > last) this.unfollow(leader);
       else if (own >= first && leader.oldestNumber < oldest.oldestNumber) oldest = leader;
     }
     if (this.#leaders.size === 0) this.#leaders = null;
@@ -307,18 +339,17 @@ export class Flow extends WaitingMessages {
 
   /** Must be called when the flow is discarded, to release its bookkeeping memory. */
   forgetLeaders(): void {
-    for (const leader of this.#leaders?.keys() ?? []) this.#unfollow(leader);
+    for (const leader of this.#leaders?.keys() ?? []) this.unfollow(leader);
   }
 
   /** Stops following the flows whose oldest message arrived before `time`. */
   forgetLeadersOlderThan(time: Millis): void {
     for (const leader of this.#leaders?.keys() ?? [])
-      if (leader.isEmpty || (leader.inFlight?.since ?? leader.nextSince) < time) this.#unfollow(leader);
+      if (leader.isEmpty || (leader.inFlight?.since ?? leader.nextSince) < time) this.unfollow(leader);
   }
 
-  #unfollow(leader: Flow): void {
-    this.#leaders!.delete(leader);
-    this.backlog.tables.bytes -= TABLE_BYTES.entry;
+  unfollow(leader: Flow): void {
+    if (this.#leaders?.delete(leader)) this.backlog.tables.bytes -= TABLE_BYTES.entry;
   }
 
   /** Whether more than `bytesMax` is queued in this flow and in all flows that it waits for, directly or

@@ -64,7 +64,9 @@ export class Backpressure {
       return refuseOver(queue, flow, egress.pendingMax, 0);
     const bytesMax = isUntrusted ? egress.pendingMax : Number.POSITIVE_INFINITY;
     if (!isOverLimit(queue, account.name, bytesMax)) return;
-    if (queue.heldBytes > account.refusesAbove) return queue.drop(flow, "newest", "max_pending");
+    if (isSpared(flow)) {
+      if (!isOverBy(queue, bytesMax, SURPLUS_FRACTION)) return;
+    } else if (queue.heldBytes > account.refusesAbove) return refuse(queue, flow);
     const isPaused = !isUntrusted && source !== null && tryToPause(source, queue, account.name);
     if (!isPaused) queue.pausePolicy.noteUnpaused(flow.newestBytes);
     // A region whose messages wait for our own cluster counts as held back, because ClusterBacklog pauses it.
@@ -95,13 +97,32 @@ function refuseOver(queue: FlowQueue, flow: Flow, bytesMax: number, surplus = SU
   const { account } = flow.backlog;
   const { backlogBound } = queue.core;
   if (queue.isOverBound) backlogBound.makeRoomFor(queue, queue.core.now());
-  const isOver = (): boolean =>
-    queue.heldBytes > Math.min(bytesMax, backlogBound.linkBytesMax()) * (1 + surplus);
+  const isOver = (): boolean => isOverBy(queue, bytesMax, surplus);
   if (!isOver() || !isOverLimit(queue, account.name, bytesMax)) return;
   const payer = surplus > 0 ? payerFor(account, queue) : account;
   if (surplus > 0) payer.refusesAbove = Math.min(bytesMax, backlogBound.shareOf(queue));
-  if (payer === account) queue.drop(flow, "newest", "max_pending");
-  else queue.shorten(isOver);
+  // The largest flow may be a paused upload, which would be stored without its middle.
+  const largest = surplus > 0 && isSpared(flow) && !queue.pausePolicy.isPausing ? account.largestFlow! : null;
+  if (payer !== account) queue.shorten(isOver);
+  else if (largest === null) refuse(queue, flow);
+  else while (largest.count > 0 && isOver()) refuse(queue, largest);
+}
+
+/** Whether another flow of the account pays before this one, because it holds more than twice as much. A flow
+ *  that has lost a message is not spared, so that its receiver sees one gap instead of many. */
+function isSpared({ backlog, bytes, wasRefused }: Flow): boolean {
+  return backlog.senders !== null && !wasRefused && 2 * bytes < backlog.account.largestFlow!.bytes;
+}
+
+/** Drops the flow's newest message. */
+function refuse(queue: FlowQueue, flow: Flow): void {
+  flow.wasRefused = true;
+  queue.drop(flow, "newest", "max_pending");
+}
+
+/** Whether the link exceeds `bytesMax` or its share of `max_backlog` by the fraction `surplus`. */
+function isOverBy(queue: FlowQueue, bytesMax: number, surplus: number): boolean {
+  return queue.heldBytes > Math.min(bytesMax, queue.core.backlogBound.linkBytesMax()) * (1 + surplus);
 }
 
 /** Returns the account that loses messages when `account` has added one too many. As in a tunnel, that is the

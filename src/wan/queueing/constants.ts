@@ -101,6 +101,9 @@ export const STEPS_PER_NEW_BYTE = 1 / 8;
  *  an overflow flow. */
 export const FLOWS_MAX = 1_024;
 export const SUBJECTS_MAX = 4_096;
+/** The maximum number of clients and edge servers with a flow of their own, per account and traffic class.
+ *  Only those with queued messages count. Further ones share a flow. */
+export const SENDERS_MAX = 4_096;
 /** Limits how long a forged caller header can delay the account that it names. That account waits for the
  *  message only if the bytes ahead of it exceed the account's own backlog by at most this much, which is a
  *  tenth of a second at 20 Mbit/s. See claim() in backlog.ts. */

@@ -19,6 +19,7 @@ import {
 } from "./constants.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 import type { FragmentWriter } from "./fragment.ts";
+import { type FlowSender, SenderRuns } from "./sender.ts";
 import type { MessageSource } from "./source.ts";
 
 const NOTHING = new Uint8Array(0);
@@ -36,6 +37,15 @@ export class DirtyList {
   readonly list: Egress[] = [];
   /** The outputs in `list` that are flushed before the others; see Egress.flushFirst(). */
   readonly first = new Set<Egress>();
+  /** The client or edge server whose messages are being delivered. All output is attributed to it. */
+  sender: FlowSender | null = null;
+  #deliveries = 0;
+
+  /** @hot Ends a delivery that began by setting `sender`. */
+  endDelivery(messages: number): void {
+    if (messages > 0) this.sender?.delivered(++this.#deliveries);
+    this.sender = null;
+  }
 
   /** Moves the outputs in `first` to the front of `list`, and otherwise keeps its order. */
   prioritize(): void {
@@ -99,6 +109,11 @@ export class Egress implements ArenaBlock {
   #quietAt = 0;
   #burstBytes = 0;
 
+  /** Who has written the pending messages. `#origin + to` is the number of bytes ever written, which differs
+   *  from `position` by the messages that the queue has dropped. */
+  readonly #runs: SenderRuns | null;
+  #origin = 0;
+
   /** The output after compression. It is null unless encodeWith() was called. */
   #encoded: EncodedOutput | null = null;
 
@@ -114,7 +129,9 @@ export class Egress implements ArenaBlock {
     /** The fair queue, or null if output must leave in the order in which it was written. Only connections
      *  between servers have one, because clients rely on a PONG arriving after all earlier messages. */
     readonly queue: FlowQueue | null = null,
-  ) {}
+  ) {
+    this.#runs = queue && new SenderRuns();
+  }
 
   /** Whether new messages are dropped instead of written. With a queue, backpressure.ts decides that
    *  instead. */
@@ -193,6 +210,7 @@ export class Egress implements ArenaBlock {
   /** @hot Commits what was written up to `to`. It is flushed at the end of the turn. */
   mark(): void {
     if (this.#observer !== null) this.#observe(this.#observer);
+    this.#runs?.note(this.dirties.sender, this.#origin + this.to);
     if (!this.dirty) {
       this.dirty = true;
       this.dirties.list.push(this);
@@ -268,6 +286,7 @@ export class Egress implements ArenaBlock {
     this.wireBytes += count;
     const plainBytes = this.#encoded === null ? count : this.#encoded.consumed(count);
     this.sentBytes += plainBytes;
+    this.#runs?.forget(this.#origin + this.from - this.#sealedBytes);
     if (this.queue !== null && this.queue.bytes > 0) this.queue.noteProgress(count, plainBytes);
     if (this.#encoded !== null) return this.#updateFull();
     const sealed = this.#sealed[0];
@@ -318,6 +337,7 @@ export class Egress implements ArenaBlock {
   }
 
   #close(): void {
+    this.#origin += this.to;
     this.buf = NOTHING;
     this.base = -1;
     this.from = this.to = this.limit = 0;
@@ -380,14 +400,15 @@ export class Egress implements ArenaBlock {
   /** Moves all pending output to the queue, except bytes that the transport may have begun to send. */
   sort(queue: FlowQueue): void {
     if (this.to > this.from) this.#seal();
+    // The fast path has not marked its output yet if it needs a new block.
+    this.#runs!.note(this.dirties.sender, this.#origin + this.to);
     // The transport can have seen the first block only if the queue is empty and the output is not encoded.
     const isOffered = this.#sealed.length > 0 && this.#encoded === null && queue.bytes === 0;
     if (isOffered && !queue.isHeld) this.#fixFirst(queue, this.#sealed[0]!);
     const kept = this.#isFirstFixed ? 1 : 0;
     for (let i = kept; i < this.#sealed.length; i++) {
       const block = this.#sealed[i]!;
-      queue.add(block.buf, block.from, block.to);
-      this.#sealedBytes -= block.to - block.from;
+      this.#move(queue, block, block.from, kept === 0 ? 0 : this.#sealed[0]!.to - this.#sealed[0]!.from);
       this.arena.release(block);
     }
     this.#sealed.length = kept;
@@ -409,9 +430,19 @@ export class Egress implements ArenaBlock {
     );
     this.#isFirstFixed = end > first.from;
     if (end >= first.to || !this.#isFirstFixed) return;
-    queue.add(first.buf, end, first.to);
-    this.#sealedBytes -= first.to - end;
+    this.#move(queue, first, end, end - first.from);
     first.to = end;
+  }
+
+  /** Adds a sealed block to the queue, from the offset `from` on. `keptBytes` of sealed output come before
+   *  that offset. */
+  #move(queue: FlowQueue, { buf, to }: ArenaBlock, from: number, keptBytes: number): void {
+    const position = this.#origin + this.to - this.#sealedBytes + keptBytes;
+    const shift = from - position;
+    this.#runs!.take(position, to - shift, (sender, start, end) =>
+      queue.add(buf, start + shift, end + shift, sender),
+    );
+    this.#sealedBytes -= to - from;
   }
 
   /** Seals the open block, which appends it to the blocks that wait for the transport. */
@@ -457,7 +488,9 @@ export class Egress implements ArenaBlock {
       if (this.queue !== null && (this.full || this.#sealedBytes > SORTED_AT_ONCE_BYTES))
         this.sort(this.queue);
     } else if (this.limit > 0) this.arena.release(this);
+    this.#origin += this.to;
     this.arena.acquire(this, size, wanted);
+    this.#origin -= this.to;
     this.#observedTo = this.to;
     this.blockBytesMax = Math.max(this.blockBytesMax, this.limit - this.to);
   }

@@ -34,6 +34,7 @@ import { PausePolicy } from "./pause-policy.ts";
 import { Publisher } from "./publisher.ts";
 import { pullTimeoutMillis } from "./pull-request.ts";
 import { Redeliveries } from "./redeliveries.ts";
+import type { FlowSender } from "./sender.ts";
 import { SortedMessages, type Warn } from "./sorted-messages.ts";
 import { type IsDenied, UnsortedMessages, type Visit } from "./unsorted-messages.ts";
 import { WaitingLines } from "./waiting-lines.ts";
@@ -187,6 +188,7 @@ export class FlowQueue {
 
   /** Describes a non-empty flow for an operator. */
   describe(flow: Flow): string {
+    if (flow.sender !== null) return `the messages of ${flow.sender.words}`;
     const buf = this.#publisher.readOldest(flow, this.#line, this.account, this.namesAccounts);
     return this.#publisher.describe(buf, this.#line);
   }
@@ -267,7 +269,8 @@ export class FlowQueue {
       return this.#finished(size);
     }
     this.#line.read(buf, at, this.namesAccounts);
-    this.#addToFlow(buf, size, since).copy(buf, at, at + size);
+    this.#addToFlow(buf, size, since, null).copy(buf, at, at + size);
+    this.#sorted.lastResorted = this.#lastNumber;
   };
 
   get #flows(): Flow[] {
@@ -310,8 +313,8 @@ export class FlowQueue {
 
   // ---- adding ----
 
-  /** Adds the whole lines and messages buf[from, to). */
-  add(buf: Uint8Array, from: number, to: number): void {
+  /** Adds the whole lines and messages buf[from, to), which were written for `sender`. */
+  add(buf: Uint8Array, from: number, to: number, sender: FlowSender | null = null): void {
     const now = this.core.now();
     if (this.bytes === 0) this.#progressAt = now;
     const line = this.#line;
@@ -320,7 +323,8 @@ export class FlowQueue {
     let into: WaitingLines | WaitingMessages = this.#lines;
     for (let at = from; at < to; at = line.end) {
       line.read(buf, at, this.namesAccounts);
-      const next = line.isMessage ? this.#addMessage(buf, line.end - at, now) : this.#addLine(line.end - at);
+      const size = line.end - at;
+      const next = line.isMessage ? this.#addMessage(buf, size, now, sender) : this.#addLine(size);
       if (next === into) continue;
       if (at > first) into.copy(buf, first, at);
       first = at;
@@ -330,15 +334,15 @@ export class FlowQueue {
     this.sortSlice((to - from) * STEPS_PER_NEW_BYTE);
   }
 
-  #addMessage(buf: Uint8Array, size: number, since: Millis): WaitingMessages {
+  #addMessage(buf: Uint8Array, size: number, since: Millis, sender: FlowSender | null): WaitingMessages {
     this.#count(1, size);
-    return this.isSorting ? this.#unsorted.append(size, since) : this.#addToFlow(buf, size, since);
+    return this.isSorting ? this.#unsorted.append(size, since) : this.#addToFlow(buf, size, since, sender);
   }
 
   /** Records the message that `#line` has just read in its flow. The caller must copy the bytes. */
-  #addToFlow(buf: Uint8Array, size: number, since: Millis): Flow {
+  #addToFlow(buf: Uint8Array, size: number, since: Millis, sender: FlowSender | null): Flow {
     const publisher = this.#publisher;
-    if (this.isFair) publisher.read(buf, this.#line, this.account);
+    if (this.isFair) publisher.read(buf, this.#line, this.account, sender);
     else publisher.readNothing();
     this.lastFlow = this.#sorted.add(publisher, buf, size, ++this.#lastNumber, since);
     if (publisher.isRedelivery(buf)) this.lastFlow.redeliveries ??= new Redeliveries(this.#sorted.tables);
@@ -482,9 +486,10 @@ export class FlowQueue {
   // ---- dropping ----
 
   /** Drops the messages that are older than their traffic class's `max_age`, even while the link sends
-   *  nothing. */
+   *  nothing, and ends the waits for other senders that are no longer needed. */
   expire(now: Millis): void {
     for (const { options, backlogs } of this.#trafficClasses) {
+      for (const { senders } of backlogs) senders?.review();
       if (options.maxAgeMillis === 0) continue;
       for (const { flows } of backlogs) for (const flow of flows) while (this.#expire(flow, now));
     }

@@ -2,8 +2,9 @@
 // account whose share of the link the message uses, and the flow in which it waits:
 //
 //   message                                       account        flow
-//   a client's publish, request or ack            its own        one for all clients, as they look alike
-//   a call to JetStream or an imported service    the caller     the clients' flow
+//   from a client or edge server of this server   its own        one per connection
+//   another client's publish, request or ack      its own        one for all clients, as they look alike
+//   a call to JetStream or an imported service    the caller     the caller's flow
 //   a call that names an unknown account          "(not known)"  one per name
 //   a call whose caller is not proven             the exporter   the clients' flow
 //   the same, in the system account               "(not known)"  the clients' flow
@@ -33,6 +34,7 @@ import {
 import type { Flow } from "./backlog.ts";
 import { CATCH_UP_MILLIS } from "./constants.ts";
 import type { FlowCore } from "./core.ts";
+import type { FlowSender } from "./sender.ts";
 import type { WrittenLine } from "./written-line.ts";
 
 export const FlowKind = {
@@ -103,6 +105,8 @@ export class Publisher {
   /** Whether the message could be a real service call by `claimedCaller`. Traced calls, and calls that expect
    *  no response, look the same as forged ones. */
   mayBeCall = false;
+  /** The client or edge server that has published the message, or null if it has come from elsewhere. */
+  sender: FlowSender | null = null;
   kind: FlowKind = FlowKind.Clients;
   /** Identifies the flow within its account. If two keys collide, the flows merge, which still preserves
    *  order. */
@@ -126,22 +130,31 @@ export class Publisher {
   constructor(private readonly core: FlowCore) {}
 
   /** @hot Classifies the message that `line` has just read. `linkAccount` is the account id for a link whose
-   *  lines name no account. If `readsCaller` is false, the headers are not searched, and a call is attributed
-   *  to the account in which it travels. */
-  read(buf: Uint8Array, line: WrittenLine, linkAccount: number, readsCaller = true): void {
+   *  lines name no account. `sender` is the connection whose message was being delivered when this one was
+   *  written. If `readsCaller` is false, the headers are not searched, and a call is attributed to the
+   *  account in which it travels. */
+  read(
+    buf: Uint8Array,
+    line: WrittenLine,
+    linkAccount: number,
+    sender: FlowSender | null,
+    readsCaller = true,
+  ): void {
     const { accounts } = this.core;
     const namesAccount = line.accountTo > line.accountFrom;
     const id = namesAccount ? accounts.find(buf, line.accountFrom, line.accountTo) : linkAccount;
     this.account = this.wireAccount = accounts.text(id);
     this.isSystem = this.isSystemOnWire = id !== 0 && this.core.isSystem(id);
     this.claimedCaller = "";
+    // What a tenant's message causes in the system account is the server's own, unless it is a call.
+    this.sender = this.isSystem ? null : sender;
     this.subjectFrom = afterPrefixes(buf, line.subjectFrom, line.subjectTo);
     this.subjectTo = line.subjectTo;
     const replyTo = line.replyEnd(buf);
     const replyFrom = serverReplyAt(buf, line.replyFrom, replyTo);
     // A leaf node may know an account by another name, so the caller is not read on its connection.
     if (readsCaller && (namesAccount || line.isOfRoute) && line.headersTo > line.headersFrom) {
-      this.#readCaller(buf, line, isServiceReply(buf, replyFrom, replyTo));
+      this.#readCaller(buf, line, sender, isServiceReply(buf, replyFrom, replyTo));
       if (this.account === UNKNOWN_ACCOUNT) return;
     }
     const consumerTo = consumerEnd(buf, replyFrom, replyTo);
@@ -160,6 +173,7 @@ export class Publisher {
     this.account = this.wireAccount = ALL_ACCOUNTS;
     this.isSystem = this.isSystemOnWire = false;
     this.claimedCaller = "";
+    this.sender = null;
     this.kind = FlowKind.Clients;
     this.subjectFrom = this.subjectTo = 0;
   }
@@ -228,12 +242,18 @@ export class Publisher {
   /** Reads the calling account from the Nats-Request-Info header. Any client can forge that header, so we
    *  trust it only if a nats-server must have written it. That requires two things. It is the last header.
    *  And the message travels in the system account or has a `_R_.` reply subject, which clients may not
-   *  use. */
-  #readCaller(buf: Uint8Array, line: WrittenLine, hasServiceReply: boolean): void {
+   *  use. A call from one of our own senders needs no such proof, because we know the sender's account. */
+  #readCaller(buf: Uint8Array, line: WrittenLine, sender: FlowSender | null, hasServiceReply: boolean): void {
     // A service may copy the headers of a request into its response.
     if (isServiceReply(buf, this.subjectFrom, line.subjectTo)) return;
     const { name: caller, isFollowed } = callerOf(buf, line.headersFrom, line.headersTo);
     if (caller === this.account && !(this.isSystem && isFollowed)) return;
+    if (sender !== null && caller !== "") {
+      this.account = sender.account;
+      this.isSystem = false;
+      this.sender = sender;
+      return;
+    }
     const id = caller ? this.core.accounts.idOf(caller) : 0;
     // An unknown name is invented, or names an account on a leaf node. It gets no link share of its own.
     const isTenant = id !== 0 && !this.core.isSystem(id);
@@ -265,9 +285,9 @@ export class Publisher {
     const { buf, at } = flow.locate("oldest");
     const { clients, account } = flow.backlog;
     line.read(buf, at, namesAccounts);
-    this.read(buf, line, linkAccount, false);
+    this.read(buf, line, linkAccount, null, false);
     if (account.name === UNKNOWN_ACCOUNT) this.kind = FlowKind.UnknownCaller;
-    else if (flow === clients) this.kind = FlowKind.Clients;
+    else if (flow === clients || flow.isOfSenders) this.kind = FlowKind.Clients;
     this.isSystem = account.isSystem;
     return buf;
   }

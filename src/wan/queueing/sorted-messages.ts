@@ -4,7 +4,7 @@
 import { bytesOf, startsWith } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { printableName } from "../../lib/printable.ts";
-import { isJetStreamAck } from "../../protocol/subject/reserved.ts";
+import { isJetStreamAck, isJetStreamApi } from "../../protocol/subject/reserved.ts";
 import { Backlog, type Flow, type TrafficClass, type WaitingAccount } from "./backlog.ts";
 import type { Tables } from "./backlog-bound.ts";
 import { FLOWS_MAX, META_HOLD_MILLIS_MAX } from "./constants.ts";
@@ -24,6 +24,8 @@ export class SortedMessages {
   readonly tables: Tables = { bytes: 0 };
   /** The flow with the Raft log of JetStream's meta group. It is null until #holdMetaLog() makes it wait. */
   #heldMetaLog: Flow | null = null;
+  /** The sequence number of the last message that was sorted again, and whose sender is no longer known. */
+  lastResorted = 0;
 
   constructor(
     options: LinkOptions,
@@ -39,8 +41,9 @@ export class SortedMessages {
     const account = this.#accountOf(publisher.account, publisher.isSystem);
     const trafficClass = trafficClassOf(account.trafficClasses, publisher, buf);
     const backlog = this.#backlogOf(account, trafficClass);
-    const flow = backlog.flowFor(publisher, number);
+    const flow = backlog.flowFor(publisher, number, this.lastResorted);
     flow.note(size, number, since);
+    if (flow.bytes >= (account.largestFlow?.bytes ?? 0)) account.largestFlow = flow;
     if (publisher.isCatchUp(buf, since)) flow.lastCatchUp = number;
     this.scheduler.update(flow);
     this.count(backlog, size);
@@ -53,11 +56,20 @@ export class SortedMessages {
    *  others that the same clients can affect: an exporting account's flow, and JetStream's meta log. */
   #keepOrderOfClients(publisher: Publisher, buf: Uint8Array, backlog: Backlog, number: number): void {
     const claimed = publisher.claimedCaller === "" ? null : this.#claim(publisher, backlog, number);
-    if (publisher.isSystemOnWire) return this.#holdMetaLog(publisher, buf, claimed ?? backlog);
+    if (publisher.isSystemOnWire) return this.#holdApiCall(publisher, buf, claimed ?? backlog, number);
     backlog.lastPublished = number;
     if (isJetStreamAck(buf, publisher.subjectFrom, publisher.subjectTo)) backlog.lastAcknowledged = number;
     if (publisher.wireAccount !== publisher.account)
       this.accounts.get(publisher.wireAccount)?.backlogs.get(backlog.trafficClass)?.confirmClaims(backlog);
+  }
+
+  /** An edge server that shares the system account sends a JetStream API call on that account's connection.
+   *  So the call has no sender of its own, and must wait for all senders of the caller's account. */
+  #holdApiCall(publisher: Publisher, buf: Uint8Array, caller: Backlog, number: number): void {
+    if (!isJetStreamApi(buf, publisher.subjectFrom, publisher.subjectTo)) return;
+    for (const flow of caller.senders?.all ?? []) caller.clients.follow(flow, flow.lastNumber, number);
+    if (caller.senders !== null) caller.lastPublished = caller.lastAcknowledged = number;
+    this.#holdMetaLog(publisher, buf, caller);
   }
 
   /** If the message is an API call such as a stream's deletion or seal, makes the Raft log of JetStream's
@@ -109,7 +121,7 @@ export class SortedMessages {
       ? this.trafficClasses.slice(-1)
       : this.trafficClasses.filter((trafficClass) => trafficClass.takesAccount(name));
     const counts = { bytes: 0, messages: 0, inFlightBytes: 0, refusesAbove: Number.POSITIVE_INFINITY };
-    const account = { name, isSystem, trafficClasses, backlogs: new Map(), ...counts };
+    const account = { name, isSystem, trafficClasses, backlogs: new Map(), largestFlow: null, ...counts };
     this.accounts.set(name, account);
     return account;
   }

@@ -5,6 +5,7 @@ import type { ClusterBacklog, Output } from "../../access/budgets/cluster-backlo
 import type { Millis } from "../../lib/clock.ts";
 import type { FlowQueue } from "./flow-queue.ts";
 import { isDue, type Pause } from "./link-limit.ts";
+import type { FlowSender } from "./sender.ts";
 
 interface LinkOutput extends Output {
   readonly queue: FlowQueue | null;
@@ -32,6 +33,8 @@ export class MessageSource {
   /** True if the connection carries several accounts, as a gateway or route does. Pausing it for one account
    *  would hold up all the others. */
   isShared = false;
+  /** Identifies a tenant's client or edge server in the fair queues. It is null for any other connection. */
+  sender: FlowSender | null = null;
   /** True for a tunnel's socket, which backpressure.ts does not pause. */
   isTunneled = false;
   /** True for a gateway from a region that we do not trust, and therefore restrict with an allow list. */

@@ -584,7 +584,7 @@ describe("status", () => {
     expect(problemsOf(server.core).filter(({ kind }) => kind === "link too slow")).toMatchObject([
       {
         reason:
-          "the link to us is too slow for its traffic: messages wait for 11 s; account ACC has 100 % of the 6.6 MB queued, mostly its clients' messages",
+          "the link to us is too slow for its traffic: messages wait for 11 s; account ACC has 100 % of the 6.6 MB queued, mostly the messages of the client at 10.0.0.1:40003",
       },
     ]);
   });

@@ -1,0 +1,75 @@
+// Records which client or edge server has published the messages in an output, so that the fair queue can
+// give each of them a flow of its own. The messages themselves do not name their sender.
+
+/** A client or an accepted leaf node connection of a tenant. Its queued messages may outlive the connection,
+ *  so it does not refer to the session. */
+export class FlowSender {
+  /** The numbers of its first and its latest delivery, in one sequence for the whole server. */
+  #firstDelivery = Number.POSITIVE_INFINITY;
+  #lastDelivery = 0;
+
+  /** `connection` is the connection's id, which is higher for a later connection. `words` name it for an
+   *  operator, such as `the edge server "store-7" at 10.0.0.7:51234`. */
+  constructor(
+    private readonly connection: number,
+    readonly account: string,
+    readonly words: string,
+  ) {}
+
+  /** @hot */
+  delivered(number: number): void {
+    if (this.#lastDelivery === 0) this.#firstDelivery = number;
+    this.#lastDelivery = number;
+  }
+
+  /** Whether this may be an earlier connection of the same publisher as `later`. A name or an address cannot
+   *  tell, because both may change with a reconnect. So it is true unless `later` was connected first, or
+   *  this connection has published since `later` began to. The messages of the two are then interleaved, and
+   *  nats-server would not have kept them in one order either. */
+  mayPrecede(later: FlowSender): boolean {
+    return this.connection < later.connection && this.#lastDelivery < later.#firstDelivery;
+  }
+}
+
+/** Divides the bytes of one output into runs that have the same sender. Positions count all bytes that were
+ *  ever written. The sender is null for the messages of the server itself, and of any other connection. */
+export class SenderRuns {
+  /** The completed runs, oldest first. */
+  readonly #ends: number[] = [];
+  readonly #senders: (FlowSender | null)[] = [];
+  /** The newest run. */
+  #end = 0;
+  #sender: FlowSender | null = null;
+
+  /** @hot Records that `sender` has written the bytes since the last call, up to `end`. */
+  note(sender: FlowSender | null, end: number): void {
+    if (end === this.#end) return;
+    if (sender !== this.#sender) {
+      this.#ends.push(this.#end);
+      this.#senders.push(this.#sender);
+      this.#sender = sender;
+    }
+    this.#end = end;
+  }
+
+  /** @hot Forgets the runs that end at or before `position`. */
+  forget(position: number): void {
+    const ends = this.#ends;
+    let count = 0;
+    while (count < ends.length && ends[count]! <= position) count++;
+    if (count === 0) return;
+    ends.copyWithin(0, count).length -= count;
+    this.#senders.copyWithin(0, count).length -= count;
+  }
+
+  /** Calls `visit` for each run within the positions [from, to), and forgets the runs up to there. */
+  take(from: number, to: number, visit: (sender: FlowSender | null, from: number, to: number) => void): void {
+    for (let [index, at] = [0, from]; at < to; index++) {
+      const end = Math.min(this.#ends[index] ?? to, to);
+      if (end <= at) continue;
+      visit(index < this.#ends.length ? this.#senders[index]! : this.#sender, at, end);
+      at = end;
+    }
+    this.forget(to);
+  }
+}

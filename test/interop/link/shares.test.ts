@@ -1,0 +1,84 @@
+// A flood on a slow gateway or route delays neither the other edge servers of its account nor other accounts,
+// and arrives complete and in order.
+
+import { expect, setDefaultTimeout, test } from "bun:test";
+import type { NatsConnection } from "@nats-io/transport-node";
+import { LinkTap } from "../../lab/faults/link-tap.ts";
+import { HAS_STAND_IN } from "../../lab/member.ts";
+import { freePort } from "../../lab/ports.ts";
+import { guardProcesses } from "../../lab/process.ts";
+import { accountsOf } from "../../lab/topology/description.ts";
+import { describeWith } from "../../lab/topology/sides.ts";
+import { World } from "../../lab/topology/world.ts";
+import { allReach, collect, numbers, reaches, serve } from "../../lab/traffic/messages.ts";
+
+setDefaultTimeout(90_000);
+guardProcesses();
+
+const SLOW = { delayMillis: 5, bytesPerSecond: 1_000_000 };
+const ACCOUNTS = ["ONE", "TWO"];
+/** The flood takes the link five seconds. */
+const FLOOD_COUNT = 2_500;
+const BODY_BYTES = 2_000;
+
+/** `noisy` floods `receiver`. Once the flood has begun to arrive, `quiet` calls `service` five times.
+ *  Behind the flood, even the first call would have to wait for most of it. */
+async function expectCallsToOvertake(
+  [noisy, receiver]: readonly [NatsConnection, NatsConnection],
+  [quiet, service]: readonly [NatsConnection, NatsConnection],
+): Promise<void> {
+  const flood = await collect(receiver, "flood");
+  await serve(service, "service");
+  await Promise.all([reaches(noisy, receiver), allReach(quiet, service)]);
+  for (const number of numbers(FLOOD_COUNT)) noisy.publish("flood", number.padEnd(BODY_BYTES));
+  await flood.has(FLOOD_COUNT / 10);
+  for (let call = 0; call < 5; call++) await quiet.request("service", "", { timeout: 60_000 });
+  expect(flood.count).toBeLessThan(FLOOD_COUNT * 0.9);
+  await flood.has(FLOOD_COUNT, 60_000);
+  expect(flood.texts.map((text) => text.trimEnd())).toEqual(numbers(FLOOD_COUNT));
+}
+
+describeWith("a flood on a slow link", ["isthmus", "2.15"], () => {
+  if (HAS_STAND_IN) return; // A nats-server sends all messages in their order of arrival.
+
+  test("to another region does not delay another edge server of the same account", async () => {
+    const edges = ["noisy", "quiet"];
+    await using world = await World.up({
+      clusters: [
+        { name: "east", kind: "isthmus", accounts: ACCOUNTS, gateways: ["west"] },
+        { name: "west", kind: "2.15", accounts: ACCOUNTS, gateways: ["east"], leafnodes: null, tapped: SLOW },
+        ...edges.map((name) => ({ name, kind: "2.15", accounts: ACCOUNTS }) as const),
+      ],
+      links: edges.map((from) => ({ from, to: "east", account: "ONE" })),
+    });
+    const at = (cluster: string) => world.client(cluster, { account: "ONE" });
+    await expectCallsToOvertake([await at("noisy"), await at("west")], [await at("quiet"), await at("west")]);
+  });
+
+  test.each([
+    ["isthmus", "TWO"],
+    ["isthmus", "ONE"],
+    ["2.15", "TWO"],
+  ] as const)(
+    "to a server of the cluster (%s) does not delay another client in %s",
+    async (kind, account) => {
+      await using world = new World();
+      const port = freePort();
+      const tap = new LinkTap(port, SLOW);
+      try {
+        // Without a pool, all accounts share the route to a nats-server too.
+        const common = { name: "east", pool_size: -1 };
+        const advertise = `127.0.0.1:${tap.port}`;
+        const far = { ...common, listen: `127.0.0.1:${port}`, advertise };
+        const near = { ...common, listen: `127.0.0.1:${freePort()}`, routes: [`nats-route://${advertise}`] };
+        await world.run("far", kind, { accounts: accountsOf(ACCOUNTS), cluster: far });
+        await world.run("near", "isthmus", { accounts: accountsOf(ACCOUNTS), cluster: near });
+        const pairIn = async (account: string) =>
+          [await world.client("near", { account }), await world.client("far", { account })] as const;
+        await expectCallsToOvertake(await pairIn("ONE"), await pairIn(account));
+      } finally {
+        tap.close();
+      }
+    },
+  );
+});

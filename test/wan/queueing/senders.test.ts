@@ -1,0 +1,304 @@
+// On a congested gateway, route or leaf node connection, each client and edge server of a box has a flow of
+// its own, and each account a share. Every publisher's messages stay in order.
+
+import { describe, expect, test } from "bun:test";
+import fc from "fast-check";
+import type { Session } from "../../../src/connection/session/session.ts";
+import { Count } from "../../../src/lib/counters.ts";
+import { problemsOf } from "../../../src/monitoring/status/problems/problems.ts";
+import { SENDERS_MAX } from "../../../src/wan/queueing/constants.ts";
+import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
+import type { Peer } from "../../support/peer.ts";
+import { complete, start, TestServer, type TestServerOptions, url } from "../../support/test-server.ts";
+
+const BODY_BYTES = 1_000;
+const [ACC, ACC2] = [
+  { user: "a", pass: "a" },
+  { user: "b", pass: "b" },
+];
+const LINKS = ["gateway", "route", "dedicated route", "leaf node"] as const;
+const NEVER_MILLIS = 3_600_000;
+
+/** A connection that publishes numbered messages under a name. */
+interface Publisher {
+  readonly peer: Peer<Session>;
+  publish(count: number, subject?: string): void;
+}
+
+/** A box whose link takes nothing until the test lets it. The link wants all messages of ACC and, if it
+ *  carries several accounts, of ACC2 and the system account. */
+class Box {
+  readonly server: TestServer;
+  readonly link: Peer<Session>;
+  readonly #counts = new Map<string, number>();
+  #arrived = "";
+
+  constructor(kind: (typeof LINKS)[number], more: TestServerOptions = {}) {
+    const route = kind === "dedicated route" ? { poolSize: 3, dedicated: new Set(["ACC"]) } : {};
+    const server = new TestServer({
+      maxConnections: 2 * SENDERS_MAX,
+      gatewayWriteDeadlineMillis: NEVER_MILLIS,
+      gateway: kind === "gateway" ? { remotes: [{ name: "us", urls: [url("us")] }] } : null,
+      route: { ...route, writeDeadlineMillis: NEVER_MILLIS },
+      ...more,
+    });
+    server.core.start(server.now);
+    this.server = server;
+    this.link = this.#connect(kind);
+    this.link.received();
+    this.link.readableBytes = 0;
+  }
+
+  #connect(kind: (typeof LINKS)[number]): Peer<Session> {
+    const { server } = this;
+    const accounts = ["ACC", "ACC2", "$SYS"];
+    if (kind === "gateway") {
+      const us = server.outbound("us");
+      for (const each of accounts) us.send(start("us", each), `RS+ ${each} to.>`, complete("us", each));
+      return us;
+    }
+    if (kind === "leaf node") {
+      const leaf = server.spoke("receiver", ACC);
+      leaf.send("LS+ to.>");
+      return leaf;
+    }
+    const isDedicated = kind === "dedicated route";
+    const route = server.route("other", isDedicated ? { route_pool_size: 3, route_account: "ACC" } : {});
+    route.send(...(isDedicated ? ["RS+ to.>"] : accounts.map((each) => `RS+ ${each} to.>`)));
+    return route;
+  }
+
+  client(name: string, login = ACC): Publisher {
+    return this.#publisher(name, this.server.client({ name, ...login }), "PUB");
+  }
+
+  edge(name: string, login = ACC): Publisher {
+    return this.#publisher(name, this.server.spoke(name, login), "LMSG");
+  }
+
+  /** A later connection with the same name continues the numbers. */
+  #publisher(name: string, peer: Peer<Session>, verb: string): Publisher {
+    const publish = (count: number, subject = "to.all"): void => {
+      const first = this.#counts.get(name) ?? 0;
+      this.#counts.set(name, first + count);
+      const bodies = Array.from({ length: count }, (_, i) =>
+        `#${name} ${first + i}#`.padEnd(BODY_BYTES, "."),
+      );
+      peer.send(...bodies.flatMap((body) => [`${verb} ${subject} ${BODY_BYTES}`, body]));
+    };
+    return { peer, publish };
+  }
+
+  /** The link takes this many bytes, and then nothing again. */
+  take(bytes: number): void {
+    this.link.resumeReading(bytes);
+    this.link.readableBytes = 0;
+  }
+
+  /** Lets the link take everything, and returns the publisher and the number of each message so far. */
+  drain(): [name: string, number: number][] {
+    this.take(Number.POSITIVE_INFINITY);
+    this.#arrived += this.link.receivedRaw();
+    return Array.from(this.#arrived.matchAll(/#(\S+) (\d+)#/g), ([, name, number]) => [
+      name!,
+      Number(number),
+    ]);
+  }
+
+  /** Drains the link, checks that every message has arrived in its publisher's order, and returns the
+   *  publishers' names in the order of arrival. */
+  drainInOrder(): string[] {
+    const arrived = this.drain();
+    const byName = Map.groupBy(arrived, ([name]) => name);
+    for (const [name, count] of this.#counts)
+      expect([name, byName.get(name)?.map(([, number]) => number) ?? []]).toEqual([
+        name,
+        [...Array(count).keys()],
+      ]);
+    expect(this.server.core.backlogBound.usedBytes).toBe(0);
+    return arrived.map(([name]) => name);
+  }
+}
+
+/** The link had begun to send at most this many messages when it became congested. */
+const BEGUN_MAX = 80;
+
+describe.each(LINKS.flatMap((kind) => [[kind, false] as const, [kind, true] as const]))(
+  "on a congested %s, with the fast path %p,",
+  (kind, fastPath) => {
+    test.each(["client", "edge"] as const)("a quiet %s overtakes a burst of its own account", (role) => {
+      const box = new Box(kind, { fastPath });
+      const [quiet, noisy] = [box[role]("quiet"), box[role]("noisy")];
+      // Both arrive before the link counts as congested.
+      noisy.publish(2_000);
+      quiet.publish(3);
+      box.server.wait(200);
+      expect(box.drainInOrder().lastIndexOf("quiet")).toBeLessThan(BEGUN_MAX);
+    });
+
+    test.each(["client", "edge"] as const)("a %s that reconnects does not overtake itself", (role) => {
+      const box = new Box(kind, { fastPath });
+      const quiet = box.client("quiet");
+      for (const isCloseSeen of [true, false, true]) {
+        const { peer, publish } = box[role]("mobile");
+        publish(1);
+        publish(500);
+        box.server.wait(200);
+        if (isCloseSeen) peer.disconnect();
+      }
+      quiet.publish(1);
+      box.server.wait(200);
+      expect(box.drainInOrder().indexOf("quiet")).toBeLessThan(BEGUN_MAX);
+    });
+
+    test("a new client stops waiting for an earlier one that goes on publishing", () => {
+      const box = new Box(kind, { fastPath });
+      const noisy = box.edge("noisy");
+      noisy.publish(2_000);
+      box.server.wait(200);
+      box.client("new").publish(2);
+      noisy.publish(1);
+      box.server.wait(200);
+      box.link.session.egress.age(box.server.now, 0);
+      expect(box.drainInOrder().lastIndexOf("new")).toBeLessThan(BEGUN_MAX);
+    });
+  },
+);
+
+describe.each(["gateway", "route"] as const)("on a congested %s", (kind) => {
+  test.each([
+    ["another account", ACC2],
+    ["the system account", { user: "s", pass: "s" }],
+  ])("%s overtakes a burst, even from a new connection", (_, login) => {
+    const box = new Box(kind);
+    box.edge("noisy").publish(2_000);
+    box.server.wait(200);
+    box.client("other", login).publish(3);
+    expect(box.drainInOrder().lastIndexOf("other")).toBeLessThan(BEGUN_MAX);
+  });
+
+  test("an account's share does not grow with its number of connections", () => {
+    const box = new Box(kind);
+    const crowd = Array.from({ length: 50 }, (_, i) => box.edge(`crowd-${i}`));
+    const single = box.client("single", ACC2);
+    for (let round = 0; round < 10; round++) for (const each of crowd) each.publish(4);
+    single.publish(500);
+    box.server.wait(200);
+    expect(box.drainInOrder().lastIndexOf("single")).toBeWithin(1_000 - BEGUN_MAX, 1_000 + BEGUN_MAX);
+  });
+
+  test.each(["", " _INBOX.1"])("imported calls with the reply %p stay in their caller's order", (reply) => {
+    const service = { account: "ACC2", subject: "to.service", to: "call", share: false };
+    const services = [{ ...service, response: "single", thresholdMillis: NEVER_MILLIS } as const];
+    const box = new Box(kind, { traffic: [{ account: "ACC", streams: [], services, mappings: [] }] });
+    const [caller, exporter] = [box.client("caller"), box.client("exporter", ACC2)];
+    for (let round = 0; round < 5; round++) {
+      exporter.publish(400);
+      caller.publish(40);
+      caller.publish(2, `call${reply}`);
+      box.server.wait(200);
+    }
+    expect(box.drainInOrder().lastIndexOf("caller")).toBeLessThan(2 * 210 + BEGUN_MAX);
+  });
+
+  test("a client cannot hold up another account by naming it as the caller", () => {
+    const box = new Box(kind);
+    const [victim, forger] = [box.client("victim", ACC2), box.client("forger")];
+    forger.publish(200);
+    const header = 'NATS/1.0\r\nNats-Request-Info: {"acc":"ACC2"}\r\n\r\n';
+    forger.peer.send(`HPUB to.all ${header.length} ${header.length}`, header);
+    box.server.wait(200);
+    victim.publish(1);
+    expect(box.drainInOrder().indexOf("victim")).toBeLessThan(BEGUN_MAX);
+  });
+});
+
+test("interest on a congested route is not overtaken by its account's later messages", () => {
+  const box = new Box("route");
+  const [quiet, noisy] = [box.client("quiet"), box.client("noisy")];
+  noisy.publish(2_000);
+  box.server.wait(200);
+  quiet.peer.send("SUB _INBOX.quiet 1");
+  quiet.publish(1, "to.all _INBOX.quiet");
+  box.take(Number.POSITIVE_INFINITY);
+  const lines = box.link.received().filter((line) => line.includes("_INBOX.quiet"));
+  expect(lines).toEqual(["RS+ ACC _INBOX.quiet", `RMSG ACC to.all _INBOX.quiet ${BODY_BYTES}`]);
+});
+
+test("senders that find the table full share a flow, and nothing is reordered or dropped", () => {
+  const box = new Box("gateway");
+  const all = Array.from({ length: SENDERS_MAX + 50 }, (_, i) => box.client(`c${i}`)).reverse();
+  for (let round = 0; round < 3; round++) {
+    for (const each of all) each.publish(1);
+    box.server.wait(200);
+    if (round === 0) expect(box.link.session.egress.queue!.lastFlow!.sender).toBeNull();
+    box.take(1_000_000);
+  }
+  box.drainInOrder();
+});
+
+describe("at max_backlog", () => {
+  const dropped = ({ link }: Box): number => link.session.counters[Count.Dropped]!;
+
+  /** The noisy edge sends 12 MB, and the quiet one a message for each 100 kB of that. */
+  function flood(kind: (typeof LINKS)[number], canPause: boolean) {
+    const box = new Box(kind, { backlogBytesMax: 8_000_000 });
+    const [noisy, quiet] = [box.edge("noisy"), box.edge("quiet")];
+    noisy.peer.link.canPause = quiet.peer.link.canPause = canPause;
+    const paused = new Set<string>();
+    for (let round = 0; round < 120; round++, box.server.wait(100)) {
+      if (noisy.peer.session.awaitsRoom) paused.add("noisy");
+      else noisy.publish(100);
+      quiet.publish(1);
+      if (quiet.peer.session.awaitsRoom) paused.add("quiet");
+      box.take(10_000);
+    }
+    return { box, paused: [...paused] };
+  }
+
+  test.each(LINKS)("only the largest sender on a %s is paused, and the status names it", (link) => {
+    const { box, paused } = flood(link, true);
+    expect([paused, dropped(box)]).toEqual([["noisy"], 0]);
+    const { reason } = problemsOf(box.server.core).find(({ kind }) => kind === "backlog high")!;
+    expect(reason).toContain('mostly the messages of the edge server "noisy" at 10.0.0.1:');
+    box.drainInOrder();
+  });
+
+  test.each(LINKS)("only the largest sender on a %s loses messages, and each is counted", (link) => {
+    const { box } = flood(link, false);
+    const { quiet = [], noisy = [] } = Object.groupBy(box.drain(), ([name]) => name);
+    expect(quiet.map(([, number]) => number)).toEqual([...Array(120).keys()]);
+    expect([dropped(box) > 0, noisy.length + dropped(box)]).toEqual([true, 12_000]);
+  });
+});
+
+test("any sequence of bursts, reconnects, reloads and partial writes keeps each publisher's order", () => {
+  const step = fc.oneof(
+    { weight: 6, arbitrary: fc.record({ publisher: fc.nat(3), count: fc.constantFrom(1, 2, 30, 300) }) },
+    { weight: 2, arbitrary: fc.record({ reconnect: fc.nat(3), isCloseSeen: fc.boolean() }) },
+    { weight: 3, arbitrary: fc.record({ take: fc.constantFrom(1, 1_500, 20_000, 400_000) }) },
+    { weight: 2, arbitrary: fc.record({ wait: fc.constantFrom(1, 30, 200) }) },
+    { weight: 1, arbitrary: fc.record({ weight: fc.integer({ min: 1, max: 3 }) }) },
+  );
+  const steps = fc.array(step, { minLength: 20, maxLength: 50 });
+  const property = fc.property(fc.constantFrom(...LINKS), fc.boolean(), steps, (kind, fastPath, all) => {
+    const box = new Box(kind, { fastPath });
+    const connect = (at: number) => (at < 2 ? box.client(`p${at}`) : box.edge(`p${at}`));
+    const publishers = [0, 1, 2, 3].map(connect);
+    const { egress } = box.link.session;
+    for (const each of all) {
+      if ("publisher" in each) publishers[each.publisher]!.publish(each.count);
+      else if ("take" in each) box.take(each.take);
+      else if ("wait" in each) box.server.wait(each.wait);
+      else if ("weight" in each)
+        egress.queue!.configure({ ...ONE_TRAFFIC_CLASS, weights: new Map([["ACC", each.weight]]) });
+      else {
+        if (each.isCloseSeen) publishers[each.reconnect]!.peer.disconnect();
+        publishers[each.reconnect] = connect(each.reconnect);
+      }
+      egress.age(box.server.now, 0);
+    }
+    box.drainInOrder();
+  });
+  fc.assert(property, { numRuns: 60 });
+});
