@@ -131,7 +131,7 @@ export class GatewayInterestSender extends PacedInterestSender<GatewaySnapshot> 
   #writeWhole(account: number): boolean {
     const { egress, core } = this;
     const room = SNAPSHOT_SLICE_BYTES - egress.pendingBytes;
-    if (!this.isIdle || !this.rulesOf(account).isOpen || room <= 0 || this.subjectsLeft <= 0) return false;
+    if (!this.isIdle || !this.rulesOf(account).isOpen || room <= 0 || this.slice.isOver) return false;
     this.#countSearch(account);
     const lines = core.store.writeWholeSnapshot(account, core.accounts.bytes(account), HOLDERS, room);
     if (lines === null) return false;
@@ -159,14 +159,13 @@ export class GatewayInterestSender extends PacedInterestSender<GatewaySnapshot> 
   /** Charges the search of an account to the current slice, even if none of its interest is sent. This limits
    *  how many small accounts one slice handles. */
   #countSearch(account: number): void {
-    this.subjectsLeft -= this.core.store.rows(account) / ROWS_PER_SUBJECT;
+    this.slice.spend(this.core.store.rows(account) / ROWS_PER_SUBJECT);
   }
 
   protected writeGroup(snapshot: GatewaySnapshot, node: number, queue: number): void {
     const { account, content, review } = snapshot;
     const rules = this.rulesOf(account);
-    if (this.core.store.nodeWild(node))
-      this.subjectsLeft -= narrowingCost(review ?? rules, this.subjectLength);
+    if (this.core.store.nodeWild(node)) this.slice.spend(narrowingCost(review ?? rules, this.subjectLength));
     if (review !== undefined) return this.#reviewGroup(snapshot, review, queue);
     if ((queue === 0) !== (content === "plain")) return;
     const { subject, subjectLength: length } = this;

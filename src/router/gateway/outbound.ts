@@ -15,6 +15,7 @@ import { type Millis, NEVER } from "../../lib/clock.ts";
 import { jsonOf } from "../../lib/json.ts";
 import { SNAPSHOT_SLICE_SUBJECTS } from "../../lib/limits.ts";
 import { isOwnRegion } from "../../lib/region-name.ts";
+import { TimeSlice } from "../../lib/time-slice.ts";
 import { commandAccount, type GatewayInfo } from "../../protocol/documents.ts";
 import { PONG_LINE } from "../../protocol/gateway-writer.ts";
 import { Op } from "../../protocol/op.ts";
@@ -33,9 +34,6 @@ import { sharingRegionOf } from "./region-limits.ts";
 import { RemoteInterest } from "./remote-interest.ts";
 import { RemoteRows } from "./remote-rows.ts";
 import { GatewaySession } from "./session.ts";
-
-/** How long a reload itself may spend on applying new rules to a region's stored interest. */
-const RULES_AT_ONCE_MILLIS: Millis = 5;
 
 export class GatewayOutbound extends GatewaySession {
   readonly kind = Kind.GatewayOutbound;
@@ -161,10 +159,8 @@ export class GatewayOutbound extends GatewaySession {
     if (this.closing !== null) return;
     for (const account of this.host.accountsWithLeafs())
       if (changes.get(account)?.before.isClosed === true) this.askForInterest(account);
-    const { clock } = this.log;
-    const until = clock.now() + RULES_AT_ONCE_MILLIS;
-    for (let i = 0; i < SNAPSHOT_SLICE_SUBJECTS && this.hasUnfinishedLine && clock.now() < until; i++)
-      this.#step();
+    const slice = new TimeSlice(this.log.clock, SNAPSHOT_SLICE_SUBJECTS);
+    slice.run(() => (this.hasUnfinishedLine ? this.#step() : null));
     // Schedule a flush, so that the driver continues the unfinished work.
     this.egress.mark();
   }
@@ -253,8 +249,10 @@ export class GatewayOutbound extends GatewaySession {
     return super.readsNext();
   }
 
-  #step(): void {
+  /** Does one step of the unfinished work, and returns 1, which is its cost in a slice. */
+  #step(): number {
     if (this.#unfinished[0]!.next().done === true) this.#unfinished.shift();
+    return 1;
   }
 
   #logSwitches(now: Millis): void {

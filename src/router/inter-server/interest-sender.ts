@@ -10,8 +10,8 @@ import type { SessionCore } from "../../connection/session/core.ts";
 import { InterestKind } from "../../connection/session/kind.ts";
 import type { Cursor } from "../../interest/store.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
-import type { Millis } from "../../lib/clock.ts";
 import { SERVER_LINE_BYTES, SNAPSHOT_SLICE_BYTES, SNAPSHOT_SLICE_SUBJECTS } from "../../lib/limits.ts";
+import { AT_ONCE_MILLIS, TimeSlice } from "../../lib/time-slice.ts";
 import { type InterestLine, interestLineBytes, writeInterest } from "../../protocol/interest-writer.ts";
 import type { Egress } from "../../wan/queueing/egress.ts";
 import { type Holders, hasHolder } from "./receivers.ts";
@@ -22,9 +22,6 @@ const KINDS = Object.values(InterestKind);
 const GROUPS_PER_SUBJECT = 8;
 /** Checking this many bytes of a long subject against rules or permissions takes about as long, too. */
 const BYTES_PER_SUBJECT = 256;
-/** A slice also ends after this time, because a check against thousands of permissions can be slow. The time
- *  is generous, so that it does not end ordinary slices on a busy host. */
-const SLICE_MILLIS: Millis = 50;
 
 /** `Snapshot` describes one snapshot: its account, and what the protocol does with each subject. */
 export abstract class InterestSender<Snapshot extends { readonly account: number }> {
@@ -45,16 +42,17 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   readonly #ahead = new Set<string>();
   /** The current line is part of a snapshot. */
   #isInSnapshot = false;
-  /** How many more subjects the current slice may search. Each queue group counts as a subject. */
-  protected subjectsLeft = SNAPSHOT_SLICE_SUBJECTS;
-  #millisLeft = SLICE_MILLIS;
+  /** Its units are the subjects that it searches. Each queue group counts as a subject. */
+  protected readonly slice: TimeSlice;
 
   constructor(
     protected readonly core: SessionCore,
     protected readonly egress: Egress,
     /** A bit set of the kinds of subscribers whose interest a snapshot visits. */
     private readonly holders: Holders,
-  ) {}
+  ) {
+    this.slice = new TimeSlice(core, SNAPSHOT_SLICE_SUBJECTS, AT_ONCE_MILLIS);
+  }
 
   /** Writes the lines for one queue group of `subject`, whose node in the interest store is `node`. `queue`
    *  is 0 for plain interest. */
@@ -96,15 +94,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   /** Charges a subject's length in bytes to the current slice. The limit on a slice's output does not bound
    *  this work, because a subject may be checked and then left out. */
   protected countLength(bytes: number): void {
-    this.subjectsLeft -= Math.floor(bytes / BYTES_PER_SUBJECT);
-  }
-
-  /** Charges the time since `from` to the current slice. Returns the current time. */
-  protected countTime(from: Millis): Millis {
-    const now = this.core.now();
-    this.#millisLeft -= now - from;
-    if (this.#millisLeft < 0) this.subjectsLeft = 0;
-    return now;
+    this.slice.spend(Math.floor(bytes / BYTES_PER_SUBJECT));
   }
 
   /** Called when the last line of a snapshot is written. */
@@ -138,27 +128,26 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   /** Writes until the slice is full or all snapshots are written. Call it again when the transport has taken
    *  bytes. */
   pump(): void {
-    this.beginSlice();
+    this.slice.renew();
     this.continueSlice();
-  }
-
-  protected beginSlice(): void {
-    this.subjectsLeft = SNAPSHOT_SLICE_SUBJECTS;
-    this.#millisLeft = SLICE_MILLIS;
   }
 
   /** Like pump(), but continues the current slice instead of starting a new one. This bounds the work of a
    *  caller that adds the snapshots of many accounts in a row. */
   continueSlice(): void {
-    let now = this.#hasSnapshots ? this.core.now() : 0;
-    while (this.#hasSnapshots && this.hasRoom) {
-      if (this.isDeferred(this.#snapshots[this.#at]!.account) && !this.#overtake()) return;
-      const snapshot = this.#snapshots[this.#at]!;
-      // mark() schedules a flush, which calls pump() again even if this call has written nothing.
-      if (this.subjectsLeft-- <= 0 || !this.#step(snapshot)) return this.egress.mark();
-      now = this.countTime(now);
-    }
+    this.runSlice(() => {
+      if (!this.#hasSnapshots || !this.hasRoom) return null;
+      if (this.isDeferred(this.#snapshots[this.#at]!.account) && !this.#overtake()) return null;
+      if (this.#step(this.#snapshots[this.#at]!)) return 1;
+      this.egress.mark();
+      return null;
+    });
     if (this.isIdle) this.close();
+  }
+
+  /** If the slice ends first, this schedules a flush, which calls pump() even if nothing was written. */
+  protected runSlice(step: () => number | null): void {
+    if (!this.slice.run(step)) this.egress.mark();
   }
 
   /** Moves the first snapshot whose account is not deferred to the front, which keeps each account's
@@ -169,7 +158,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     while (at < snapshots.length && this.isDeferred(snapshots[at]!.account)) at++;
     const next = snapshots[at];
     if (next === undefined) return false;
-    this.subjectsLeft -= (at - this.#at) / GROUPS_PER_SUBJECT;
+    this.slice.spend((at - this.#at) / GROUPS_PER_SUBJECT);
     if (this.#cursor !== null) {
       const subject = this.subject.slice(0, this.subjectLength);
       const walk = { cursor: this.#cursor, subject, dueQueues: this.#dueQueues.splice(0) };
@@ -270,7 +259,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     let hasPlain = false;
     for (let group = store.nodeFirstGroup(node); group !== 0; group = store.nextGroup(group)) {
       const queue = store.groupQueue(group);
-      if (queue !== 0) this.subjectsLeft -= 1 / GROUPS_PER_SUBJECT;
+      if (queue !== 0) this.slice.spend(1 / GROUPS_PER_SUBJECT);
       if (!hasHolder(this.holders, store.groupClass(group)) || !this.#hasMembers(group)) continue;
       if (queue === 0) hasPlain = true;
       else if (queue !== queues.at(-1)) queues.push(queue);

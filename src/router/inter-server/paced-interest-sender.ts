@@ -137,7 +137,7 @@ export abstract class PacedInterestSender<
    *  while an account's rules are being replaced. */
   override pump(): void {
     if (this.#deferred.size === 0 || !this.hasRoom) return super.pump();
-    this.beginSlice();
+    this.slice.renew();
     this.#addedBytes.clear();
     this.#areSnapshotsFirst = !this.#areSnapshotsFirst;
     if (this.#areSnapshotsFirst) this.continueSlice();
@@ -147,23 +147,26 @@ export abstract class PacedInterestSender<
 
   /** Writes one change of each account in turn, until the slice is full. */
   #writeDeferred(): void {
-    let now = this.core.now();
-    for (const [account, changes] of this.#deferred) {
-      now = this.countTime(now);
-      if (!this.hasRoom) return;
-      if (this.subjectsLeft <= 0) return this.egress.mark();
-      // An entry that is set again moves to the end of the map, where this loop reaches it again.
+    const entries = this.#deferred.entries();
+    this.runSlice(() => {
+      const { done, value } = entries.next();
+      if (done === true || !this.hasRoom) return null;
+      const [account, changes] = value;
+      // An entry that is set again moves to the end of the map, where the iterator reaches it again.
       this.#deferred.delete(account);
       this.#deferred.set(account, changes);
-      if (changes.take((change) => this.#write(account, change))) continue;
-      this.#deferred.delete(account);
-      this.core.accounts.release(account);
-    }
+      if (!changes.take((change) => this.#write(account, change))) {
+        this.#deferred.delete(account);
+        this.core.accounts.release(account);
+      }
+      // #write() has charged the change to the slice.
+      return 0;
+    });
   }
 
   #write(account: number, change: DeferredChange): void {
     const { pattern, queue, origin, didExist, didEnd, weight } = change;
-    this.subjectsLeft -= this.costOf(account, change);
+    this.slice.spend(this.costOf(account, change));
     this.countLength(pattern.length);
     const subject = Buffer.from(pattern, "latin1");
     if (didExist && weight > 0) {

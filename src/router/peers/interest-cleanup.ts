@@ -6,6 +6,7 @@ import type { SharedInterest } from "../../connection/session/core.ts";
 import { InterestKind } from "../../connection/session/kind.ts";
 import type { Cursor, InterestStore } from "../../interest/store.ts";
 import type { Log } from "../../lib/log.ts";
+import { AT_ONCE_MILLIS, TimeSlice } from "../../lib/time-slice.ts";
 import type { Subscription } from "../client/subscriptions.ts";
 
 /** Work units for each turn of the event loop; together they take one or two milliseconds. Visiting one entry
@@ -16,9 +17,8 @@ const TURN_MILLIS = 2;
 /** The further time in a turn for removing as many rows as the turn has added. It is twice the time that a
  *  turn gives to input. */
 const KEEP_UP_MILLIS = 20;
-/** How many rows inBackground() may change at once in one turn, and for how long. */
+/** How many rows inBackground() may change at once in one turn. */
 const AT_ONCE_ROWS = 10_000;
-const AT_ONCE_MILLIS = 50;
 /** The work units for removing one row, and for visiting one entry. */
 const ROW_WORK = 20;
 const VISIT_WORK = 1;
@@ -33,11 +33,8 @@ export class InterestCleanup {
    *  They must not delay the removals for closed clients: until those are done, other regions keep sending us
    *  messages for the clients' queue groups. The work of inBackground() also waits here. */
   readonly #background: PendingRemoval[] = [];
-  /** Work units left in this turn. */
-  #left = TURN_WORK;
-  #leftMillis = TURN_MILLIS;
-  #atOnceRows = AT_ONCE_ROWS;
-  #atOnceMillis = AT_ONCE_MILLIS;
+  readonly #turn: TimeSlice;
+  readonly #atOnce: TimeSlice;
   /** The fewest rows that the store had after a step since removals have been pending; otherwise infinity. */
   #fewestRows = Number.POSITIVE_INFINITY;
 
@@ -45,7 +42,10 @@ export class InterestCleanup {
     private readonly store: InterestStore,
     private readonly interest: SharedInterest,
     private readonly log: Log,
-  ) {}
+  ) {
+    this.#turn = new TimeSlice(log.clock, TURN_WORK, TURN_MILLIS);
+    this.#atOnce = new TimeSlice(log.clock, AT_ONCE_ROWS, AT_ONCE_MILLIS);
+  }
 
   get isIdle(): boolean {
     return this.#pending.length === 0 && this.#background.length === 0;
@@ -98,14 +98,7 @@ export class InterestCleanup {
    *  long. So the first slice is much larger, and after it, all other waiting work goes before each call of
    *  `change`. `change` returns how many rows it has changed, or null if the work is complete. */
   inBackground(change: () => number | null): void {
-    const { clock } = this.log;
-    const until = clock.now() + this.#atOnceMillis;
-    while (this.#atOnceRows > 0 && this.#atOnceMillis > 0) {
-      const rows = change();
-      this.#atOnceMillis = until - clock.now();
-      if (rows === null) return;
-      this.#atOnceRows -= rows;
-    }
+    if (this.#atOnce.run(change)) return;
     const queue = this.#background;
     queue.push(() => {
       if (change() === null) return 0;
@@ -145,10 +138,8 @@ export class InterestCleanup {
 
   /** Begins a new turn and does one turn's work. Returns whether any work remains. */
   step(): boolean {
-    this.#left = TURN_WORK;
-    this.#leftMillis = TURN_MILLIS;
-    this.#atOnceRows = AT_ONCE_ROWS;
-    this.#atOnceMillis = AT_ONCE_MILLIS;
+    this.#turn.renew();
+    this.#atOnce.renew();
     this.#keepUp();
     this.continueTurn();
     if (this.#pending.length === 0) this.#fewestRows = Number.POSITIVE_INFINITY;
@@ -159,30 +150,24 @@ export class InterestCleanup {
   /** Removes as many rows as were added since the removals began. A turn can add far more rows than
    *  TURN_WORK removes, so a peer that subscribes and reconnects in a loop would otherwise fill memory. */
   #keepUp(): void {
-    const pending = this.#pending;
-    if (pending.length === 0) return;
-    const { clock } = this.log;
-    const until = clock.now() + KEEP_UP_MILLIS;
-    while (pending.length > 0 && this.store.rows() > this.#fewestRows) {
-      const work = this.#attempt(pending[0]!);
-      if (work === 0) pending.shift();
-      else if (work >= ROW_WORK && clock.now() >= until) return;
-    }
+    if (this.#pending.length === 0) return;
+    const slice = new TimeSlice(this.log.clock, Number.POSITIVE_INFINITY, KEEP_UP_MILLIS);
+    slice.run(() => (this.store.rows() > this.#fewestRows ? this.#advance(this.#pending) : null));
   }
 
   /** Does the work that this turn still has time for. All connections that close in one turn share that
    *  time. */
   continueTurn(): void {
     if (this.isIdle) return;
-    const { clock } = this.log;
-    const until = clock.now() + this.#leftMillis;
-    while (this.#left > 0 && this.#leftMillis > 0 && !this.isIdle) {
-      const queue = this.#pending.length > 0 ? this.#pending : this.#background;
-      const work = this.#attempt(queue[0]!);
-      if (work === 0) queue.shift();
-      this.#left -= work;
-      if (work >= ROW_WORK) this.#leftMillis = until - clock.now();
-    }
+    this.#turn.run(() => this.#advance(this.#pending.length > 0 ? this.#pending : this.#background));
+  }
+
+  /** Does one step of the queue's first removal. Returns the work units spent, or null if there is none. */
+  #advance(queue: PendingRemoval[]): number | null {
+    if (queue.length === 0) return null;
+    const work = this.#attempt(queue[0]!);
+    if (work === 0) queue.shift();
+    return work;
   }
 
   /** A removal that throws is not tried again, so that it does not block the others. */

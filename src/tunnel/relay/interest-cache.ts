@@ -3,16 +3,14 @@
 // Work on many rows runs in slices, so that messages are forwarded in between.
 
 import { InterestStore } from "../../interest/store.ts";
-import type { Millis } from "../../lib/clock.ts";
 import { NameTable } from "../../lib/intern.ts";
 import { QUEUE_COUNT_MAX } from "../../lib/limits.ts";
+import { TimeSlice } from "../../lib/time-slice.ts";
 import type { TunnelingCore } from "../base/core.ts";
 import type { AdvertisedInterest } from "./advertised-interest.ts";
 
-/** The limits of one slice of a long task, in steps and in time. Most steps take a microsecond, but matching
- *  a subject against an account with very many wildcard subscriptions can take milliseconds. */
+/** The most steps in one slice of a long task. Most steps take a microsecond. */
 const SLICE_STEPS = 4_096;
-const SLICE_MILLIS: Millis = 5;
 
 /** How well a connection is delivering messages. A higher number is better. */
 export const ConnectionHealth = { Down: 0, Congested: 1, Good: 2 } as const;
@@ -92,9 +90,8 @@ export class TunnelInterestCache {
   }
 
   #runSlice(task: Iterator<void>): void {
-    const endsAt = this.core.now() + SLICE_MILLIS;
-    for (let i = 0; i < SLICE_STEPS && this.core.now() < endsAt; i++)
-      if (task.next().done) return void this.#tasks.delete(task);
-    this.core.environment.wakeIn?.(1);
+    const isDone = new TimeSlice(this.core, SLICE_STEPS).run(() => (task.next().done ? null : 1));
+    if (isDone) this.#tasks.delete(task);
+    else this.core.environment.wakeIn?.(1);
   }
 }
