@@ -1,6 +1,6 @@
-// Divides long work into slices, so that messages are forwarded in between. A slice has no time of its own
-// in a turn: the read or flush in which it runs is charged to the turn's budget, and others wait for a later
-// turn once that is used up. See docs/develop/decisions/0027-connections-share-the-time-of-a-turn.md.
+// Divides long work into slices, so that messages are forwarded in between. A slice that runs in a read or a
+// flush is charged to the turn's budget with it, so the slices of further connections wait for later turns.
+// See docs/develop/decisions/0027-connections-share-the-time-of-a-turn.md.
 
 import type { Clock, Millis } from "./clock.ts";
 

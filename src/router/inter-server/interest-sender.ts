@@ -10,6 +10,7 @@ import type { SessionCore } from "../../connection/session/core.ts";
 import { InterestKind } from "../../connection/session/kind.ts";
 import type { Cursor } from "../../interest/store.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
+import type { Millis } from "../../lib/clock.ts";
 import { SERVER_LINE_BYTES, SNAPSHOT_SLICE_BYTES, SNAPSHOT_SLICE_SUBJECTS } from "../../lib/limits.ts";
 import { AT_ONCE_MILLIS, TimeSlice } from "../../lib/time-slice.ts";
 import { type InterestLine, interestLineBytes, writeInterest } from "../../protocol/interest-writer.ts";
@@ -50,8 +51,10 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     protected readonly egress: Egress,
     /** A bit set of the kinds of subscribers whose interest a snapshot visits. */
     private readonly holders: Holders,
+    /** The default is generous, because messages can overtake the interest that a slice leaves unsent. */
+    sliceMillis: Millis = AT_ONCE_MILLIS,
   ) {
-    this.slice = new TimeSlice(core, SNAPSHOT_SLICE_SUBJECTS, AT_ONCE_MILLIS);
+    this.slice = new TimeSlice(core, SNAPSHOT_SLICE_SUBJECTS, sliceMillis);
   }
 
   /** Writes the lines for one queue group of `subject`, whose node in the interest store is `node`. `queue`

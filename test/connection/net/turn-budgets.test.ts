@@ -6,6 +6,7 @@ import { constants, inflateRawSync } from "node:zlib";
 import { AcceptedWebSocket } from "../../../src/connection/websocket/transport.ts";
 import { S2Decoder } from "../../../src/protocol/s2/s2-decoder.ts";
 import { S2Encoder } from "../../../src/protocol/s2/s2-encoder.ts";
+import { LeafSession } from "../../../src/router/leaf/session.ts";
 import { acknowledgeFrame, FrameType } from "../../../src/wan/frame.ts";
 import { complete, connectOf, start } from "../../support/test-server.ts";
 import { DrivenServer, MemorySocket } from "./driven-server.ts";
@@ -236,6 +237,21 @@ test("a resumable link ends if its peer floods it with acknowledgements that mak
   expect(leaf.session.closing).toBeNull();
   leaf.send(repeated(2_000));
   expect([leaf.session.closing, leaf.written.at(-1)![0]]).toEqual(["Protocol Violation", FrameType.End]);
+});
+
+test.each(["plain", "resumable"])("%s leaf nodes with slow permissions log in without a stall", (kind) => {
+  const hub = new SlowServer();
+  hub.client(Array.from({ length: 100 }, (_, at) => `SUB a.${at} ${at}\r\n`).join(""));
+  const leafs = Array.from({ length: 30 }, () => hub.leaf());
+  // Each check takes a millisecond, as it can with thousands of permissions that begin with a wildcard.
+  using _ = spyOn(LeafSession.prototype, "maySendInterest").mockImplementation(
+    (subject, from) => subject[from] === "a".charCodeAt(0) && ++hub.server.now > 0,
+  );
+  const logIn = (leaf: MemorySocket, at: number): void =>
+    leaf.send(kind === "plain" ? `${connectOf(`edge${at}`)}\r\n` : hub.resumableLogin("PING\r\n"));
+  expect(hub.longestTurn(() => leafs.forEach(logIn))).toBeWithin(1, 25);
+  expect(leafs.filter(({ session }) => session.closing === null && session.isSnapshotSent).length).toBe(30);
+  if (kind === "plain") for (const leaf of leafs) expect(leaf.take().match(/LS\+ a\./g)?.length).toBe(100);
 });
 
 test("removing the interest of a closed connection stops when it has taken 2 ms", () => {

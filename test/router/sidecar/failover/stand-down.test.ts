@@ -1,7 +1,8 @@
 // Rule 14: a server that stands down keeps the connections to its cluster that it can.
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { hash6 } from "../../../../src/lib/digest.ts";
+import { LeafSession } from "../../../../src/router/leaf/session.ts";
 import { complete, start } from "../../../support/test-server.ts";
 import { interestIn, presenceOf, Scene } from "./scene.ts";
 
@@ -76,6 +77,16 @@ test("a server that stands down resets a connection that has queued messages, an
   scene.fromRegion.send("RMSG $G here 1", "a");
   const { hub } = supersede(scene);
   expect([hub.ended, hub.session.abort, scene.logins()]).toEqual(["Standby", true, ["one A/1(x)"]]);
+});
+
+test("a server that stands down keeps a connection whose withdrawal takes longer than a usual slice", () => {
+  const scene = Scene.active();
+  scene.toRegion.send(...Array.from({ length: 100 }, (_, i) => `RS+ $G subject.${i}`));
+  using _ = spyOn(LeafSession.prototype, "maySendInterest").mockImplementation(() => {
+    scene.server.now += 0.1;
+    return true;
+  });
+  expect([supersede(scene).role, scene.hub.ended, scene.logins()]).toEqual(["standby", null, []]);
 });
 
 test("a server that stands down closes a connection whose interest it cannot withdraw at once", () => {
