@@ -51,10 +51,13 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
     protected readonly egress: Egress,
     /** A bit set of the kinds of subscribers whose interest a snapshot visits. */
     private readonly holders: Holders,
-    /** The default is generous, because messages can overtake the interest that a slice leaves unsent. */
-    sliceMillis: Millis = AT_ONCE_MILLIS,
   ) {
-    this.slice = new TimeSlice(core, SNAPSHOT_SLICE_SUBJECTS, sliceMillis);
+    this.slice = new TimeSlice(core, SNAPSHOT_SLICE_SUBJECTS, AT_ONCE_MILLIS);
+  }
+
+  /** The time is generous, because messages can overtake the interest that a slice leaves unsent. */
+  protected get sliceMillis(): Millis {
+    return AT_ONCE_MILLIS;
   }
 
   /** Writes the lines for one queue group of `subject`, whose node in the interest store is `node`. `queue`
@@ -131,7 +134,7 @@ export abstract class InterestSender<Snapshot extends { readonly account: number
   /** Writes until the slice is full or all snapshots are written. Call it again when the transport has taken
    *  bytes. */
   pump(): void {
-    this.slice.renew();
+    this.slice.renew(this.sliceMillis);
     this.continueSlice();
   }
 

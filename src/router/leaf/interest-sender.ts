@@ -5,9 +5,9 @@ import type { SessionCore } from "../../connection/session/core.ts";
 import type { Cursor } from "../../interest/store.ts";
 import { assert } from "../../lib/assert.ts";
 import { bytesOf } from "../../lib/bytes.ts";
-import { AT_ONCE_MILLIS, SLICE_MILLIS } from "../../lib/time-slice.ts";
+import type { Millis } from "../../lib/clock.ts";
+import { SLICE_MILLIS } from "../../lib/time-slice.ts";
 import { isLoopSubject } from "../../protocol/subject/reserved.ts";
-import { OUTPUT_MILLIS } from "../../wan/queueing/constants.ts";
 import { InterestSender } from "../inter-server/interest-sender.ts";
 import { interestForLeaf } from "../inter-server/receivers.ts";
 import type { LeafSession } from "./session.ts";
@@ -45,8 +45,12 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     private readonly host: { loopSubject(account: number): Uint8Array },
     private readonly session: LeafSession,
   ) {
-    // The slices are short, because a tenant chooses both the number of leaf nodes and their permissions.
-    super(core, session.egress, ALL_HOLDERS, OUTPUT_MILLIS);
+    super(core, session.egress, ALL_HOLDERS);
+  }
+
+  /** Checking permissions can be slow, and a tenant chooses both them and the number of its leaf nodes. */
+  protected override get sliceMillis(): Millis {
+    return this.session.solicited || this.session.rights.in.isOpen ? super.sliceMillis : SLICE_MILLIS;
   }
 
   /** Whether the peer may still have interest that its permissions no longer allow. */
@@ -95,12 +99,10 @@ export class LeafInterestSender extends InterestSender<LeafSnapshot> {
     return this.isIdle;
   }
 
-  /** Starts a snapshot after those that are in progress. Its first slice is longer than the others, so that
-   *  an ordinary snapshot needs only one. A withdrawal that needs more would close the connection. */
+  /** Starts a snapshot after those that are in progress. */
   #snapshot(allowed: LeafSnapshot["allowed"], wasSent: SubjectTest | null = null): void {
     this.enqueue({ account: this.session.account, allowed, wasSent });
-    this.slice.renew(allowed === "withdraw" ? AT_ONCE_MILLIS : SLICE_MILLIS);
-    this.continueSlice();
+    this.pump();
   }
 
   /** Skips subjects that have only subscribers whose interest this peer does not get. For an isolated leaf

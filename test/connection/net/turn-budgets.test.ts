@@ -8,7 +8,7 @@ import { S2Decoder } from "../../../src/protocol/s2/s2-decoder.ts";
 import { S2Encoder } from "../../../src/protocol/s2/s2-encoder.ts";
 import { LeafSession } from "../../../src/router/leaf/session.ts";
 import { acknowledgeFrame, FrameType } from "../../../src/wan/frame.ts";
-import { complete, connectOf, start } from "../../support/test-server.ts";
+import { complete, connectOf, start, type TestServerOptions } from "../../support/test-server.ts";
 import { DrivenServer, MemorySocket } from "./driven-server.ts";
 
 const PAYLOAD = "0123456789".repeat(100_000);
@@ -23,8 +23,8 @@ const RESUMABLE = {
 class SlowServer extends DrivenServer {
   readonly #work = (): void => void this.server.now++;
 
-  constructor() {
-    super({ leaf: { resumable: RESUMABLE } });
+  constructor(options: TestServerOptions = {}) {
+    super({ leaf: { resumable: RESUMABLE }, ...options });
   }
 
   slowWrites(socket: MemorySocket): MemorySocket {
@@ -240,7 +240,10 @@ test("a resumable link ends if its peer floods it with acknowledgements that mak
 });
 
 test.each(["plain", "resumable"])("%s leaf nodes with slow permissions log in without a stall", (kind) => {
-  const hub = new SlowServer();
+  const permissions = { publish: { allow: null, deny: ["*.secret"] }, subscribe: { allow: null, deny: [] } };
+  const hub = new SlowServer({
+    accounts: { users: [{ user: "g", password: "g", account: "$G", permissions }] },
+  });
   hub.client(Array.from({ length: 100 }, (_, at) => `SUB a.${at} ${at}\r\n`).join(""));
   const leafs = Array.from({ length: 30 }, () => hub.leaf());
   // Each check takes a millisecond, as it can with thousands of permissions that begin with a wildcard.
