@@ -58,7 +58,7 @@ export abstract class ProtocolSession<Core extends SessionBase = SessionCore> ex
     if (this.core.isSystem(account)) return;
     const named = name === "" ? what : `${what} "${truncatedText(name)}"`;
     const words = `the ${named} at ${authority(this.remote.ip, this.remote.port)}`;
-    this.source.sender = new FlowSender(this.id, this.core.accounts.text(account), words);
+    this.source.sender = new FlowSender(this.id, what === "client", this.core.accounts.text(account), words);
   }
 
   /** Handles the message in the frame. */

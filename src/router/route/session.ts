@@ -156,7 +156,7 @@ export class RouteSession extends CompressibleSession {
   /** Completes the handshake by sending our interest. Messages are accepted from now on. */
   handshakeDone(now: Millis): void {
     this.ready = true;
-    this.egress.queue!.carryRoute(typeof this.share.slot === "string" ? this.reader.account : 0);
+    this.egress.queue!.carryRoute(typeof this.share.slot === "string" ? this.reader.account : null);
     this.reader.messageFault = null;
     this.useServerLimits();
     if (this.solicited !== null) this.keepalive.start(now, 0);

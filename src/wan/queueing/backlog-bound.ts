@@ -22,6 +22,8 @@ export const TABLE_BYTES = { backlog: 4_096, flow: 1_536, entry: 128 } as const;
 /** The total memory of one queue's bookkeeping. */
 export interface Tables {
   bytes: number;
+  /** Whether it may grow for the sake of fairness alone. */
+  hasRoom(): boolean;
 }
 
 /** How long we remember which queue is largest. Searching for it at every drop would be too slow with a

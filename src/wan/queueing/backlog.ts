@@ -58,6 +58,8 @@ export interface WaitingAccount {
   /** After one of its messages was refused, further ones are refused while the link holds more than this many
    *  bytes. Infinity while nothing is refused. */
   refusesAbove: number;
+  /** The senders, and the flows without one, that have lost messages since `refusesAbove` was set. */
+  refused: WeakSet<FlowSender | Flow> | null;
   /** The flow that was the largest when a message was last added to it. */
   largestFlow: Flow | null;
 }
@@ -84,6 +86,8 @@ export class Backlog {
   /** The flow for the Raft log of JetStream's meta group. Only the system account uses it. It exists even
    *  while empty, so that it can be told to wait for other flows before its next message arrives. */
   readonly metaLog = new Flow(this, 0);
+  /** The sequence number of the last call that orderWithSenders() has recorded. */
+  #lastCall = 0;
   /** All other flows, by key. */
   readonly #flows = new Map<number, Flow>();
   /** The flow and sequence number of the last message to each subject, by subject hash. A consumer's
@@ -132,7 +136,9 @@ export class Backlog {
     const last = this.#subjects.get(subjectKey);
     const waits = last !== undefined && last.flow.oldestNumber <= last.number;
     let own = this.#flows.get(flowKey);
-    if (waits && (kind === FlowKind.Status || kind === FlowKind.OtherStatus)) own = last.flow;
+    // Another publisher's status to the same subject must not draw this one out of its sender's flow.
+    const isOfOther = waits && (last.flow.isOfSenders || (last.flow === this.clients && sender !== null));
+    if (waits && !isOfOther && (kind === FlowKind.Status || kind === FlowKind.OtherStatus)) own = last.flow;
     else if (kind === FlowKind.OtherStatus) own = this.#flowOfSender(sender, number, lastResorted);
     const isTracked = last !== undefined || this.#hasRoomForSubject();
     // A sender's flow was chosen for this very message, so the message must not go elsewhere.
@@ -152,15 +158,24 @@ export class Backlog {
 
   #flowOfSender(sender: FlowSender | null, number: number, lastResorted: number): Flow {
     if (sender === null) return this.clients;
-    if (this.senders === null) {
-      this.senders = new SenderFlows((each) => new Flow(this, 0, each), this.tables);
-      this.tables.bytes += TABLE_BYTES.flow;
-    }
-    const known = this.senders.find(sender);
-    if (known !== undefined) return known;
+    this.senders ??= this.#newSenders();
     const flow = this.senders.flowFor(sender, number);
-    if (lastResorted > 0) flow.followNextOf(this.clients, number, lastResorted);
+    const lastAnonymous = Math.max(lastResorted, this.#lastCall);
+    if (flow.lastNumber < lastAnonymous) flow.followNextOf(this.clients, number, lastAnonymous);
     return flow;
+  }
+
+  #newSenders(): SenderFlows {
+    return new SenderFlows((sender) => new Flow(this, 0, sender), this.tables);
+  }
+
+  /** Keeps a JetStream API call without a sender in order with the messages of all senders. An edge server
+   *  that shares the system account sends such calls on that account's connection, and not on the caller's. */
+  orderWithSenders(number: number): void {
+    this.#lastCall = number;
+    if (this.senders === null) return;
+    for (const flow of this.senders.all) this.clients.follow(flow, flow.lastNumber, number);
+    this.lastPublished = this.lastAcknowledged = number;
   }
 
   find(key: number): Flow | undefined {
@@ -259,8 +274,8 @@ export class Flow extends WaitingMessages {
   share: Share | null = null;
   /** The sequence number of the last message that is catch-up traffic. */
   lastCatchUp = 0;
-  /** Whether one of its messages was dropped because the link was over its limit. */
-  wasRefused = false;
+  /** Whether its sender could not be paused when it last added a message beyond the link's limit. */
+  hasOverrun = false;
   /** The recently sent deliveries, for detecting redundant copies. It is null until a redelivery enters this
    *  flow. */
   redeliveries: Redeliveries | null = null;
@@ -317,14 +332,17 @@ export class Flow extends WaitingMessages {
   }
 
   /** The flow that must send before this one, or null if there is none. Of several such flows, it is the one
-   *  with the oldest message. A flow only ever waits for older messages, so there can be no cycle. */
+   *  with the oldest message, or the first of a sender, because there may be thousands of those. A flow only
+   *  ever waits for older messages, so there can be no cycle. */
   get leader(): Flow | null {
-    if (this.#leaders === null) return null;
+    const predecessor = this.sender === null ? null : this.backlog.senders!.predecessorOf(this);
+    if (predecessor !== null || this.#leaders === null) return predecessor;
     const own = this.oldestNumber;
     let oldest: Flow = this;
     for (const [leader, { first, last }] of this.#leaders) {
-      if (leader.oldestNumber > last) this.unfollow(leader);
+      if (leader.oldestNumber > last) this.#unfollow(leader);
       else if (own >= first && leader.oldestNumber < oldest.oldestNumber) oldest = leader;
+      if (oldest !== this && oldest.sender !== null) break;
     }
     if (this.#leaders.size === 0) this.#leaders = null;
     return oldest === this ? null : oldest;
@@ -339,17 +357,18 @@ export class Flow extends WaitingMessages {
 
   /** Must be called when the flow is discarded, to release its bookkeeping memory. */
   forgetLeaders(): void {
-    for (const leader of this.#leaders?.keys() ?? []) this.unfollow(leader);
+    for (const leader of this.#leaders?.keys() ?? []) this.#unfollow(leader);
   }
 
   /** Stops following the flows whose oldest message arrived before `time`. */
   forgetLeadersOlderThan(time: Millis): void {
     for (const leader of this.#leaders?.keys() ?? [])
-      if (leader.isEmpty || (leader.inFlight?.since ?? leader.nextSince) < time) this.unfollow(leader);
+      if (leader.isEmpty || (leader.inFlight?.since ?? leader.nextSince) < time) this.#unfollow(leader);
   }
 
-  unfollow(leader: Flow): void {
-    if (this.#leaders?.delete(leader)) this.backlog.tables.bytes -= TABLE_BYTES.entry;
+  #unfollow(leader: Flow): void {
+    this.#leaders!.delete(leader);
+    this.backlog.tables.bytes -= TABLE_BYTES.entry;
   }
 
   /** Whether more than `bytesMax` is queued in this flow and in all flows that it waits for, directly or

@@ -68,6 +68,7 @@ export class Backpressure {
       if (!isOverBy(queue, bytesMax, SURPLUS_FRACTION)) return;
     } else if (queue.heldBytes > account.refusesAbove) return refuse(queue, flow);
     const isPaused = !isUntrusted && source !== null && tryToPause(source, queue, account.name);
+    flow.hasOverrun = !isPaused;
     if (!isPaused) queue.pausePolicy.noteUnpaused(flow.newestBytes);
     // A region whose messages wait for our own cluster counts as held back, because ClusterBacklog pauses it.
     const isHeldBack = isPaused || (!isLongDistance && source?.clusterBacklog != null);
@@ -101,22 +102,26 @@ function refuseOver(queue: FlowQueue, flow: Flow, bytesMax: number, surplus = SU
   if (!isOver() || !isOverLimit(queue, account.name, bytesMax)) return;
   const payer = surplus > 0 ? payerFor(account, queue) : account;
   if (surplus > 0) payer.refusesAbove = Math.min(bytesMax, backlogBound.shareOf(queue));
-  // The largest flow may be a paused upload, which would be stored without its middle.
-  const largest = surplus > 0 && isSpared(flow) && !queue.pausePolicy.isPausing ? account.largestFlow! : null;
+  // Unless it has overrun the limit, the largest flow may be an upload that would lose only its middle.
+  const largest = account.largestFlow!;
   if (payer !== account) queue.shorten(isOver);
-  else if (largest === null) refuse(queue, flow);
+  else if (surplus === 0 || !isSpared(flow) || !largest.hasOverrun) refuse(queue, flow);
   else while (largest.count > 0 && isOver()) refuse(queue, largest);
 }
 
-/** Whether another flow of the account pays before this one, because it holds more than twice as much. A flow
- *  that has lost a message is not spared, so that its receiver sees one gap instead of many. */
-function isSpared({ backlog, bytes, wasRefused }: Flow): boolean {
-  return backlog.senders !== null && !wasRefused && 2 * bytes < backlog.account.largestFlow!.bytes;
+/** Whether another flow of the account pays before this one, because it holds more than twice as much. A
+ *  sender that has lost a message is not spared, so that its receiver sees one gap instead of many. */
+function isSpared(flow: Flow): boolean {
+  const { senders, account } = flow.backlog;
+  if (senders === null || account.refused?.has(flow.sender ?? flow)) return false;
+  return 2 * flow.bytes < account.largestFlow!.bytes;
 }
 
 /** Drops the flow's newest message. */
 function refuse(queue: FlowQueue, flow: Flow): void {
-  flow.wasRefused = true;
+  const { account } = flow.backlog;
+  account.refused ??= new WeakSet();
+  account.refused.add(flow.sender ?? flow);
   queue.drop(flow, "newest", "max_pending");
 }
 

@@ -101,11 +101,11 @@ export class FlowQueue {
   }
 
   /** Makes this the queue of a route, before its first message. `account` is the id of a dedicated route's
-   *  account, or 0 if the messages name theirs. */
-  carryRoute(account: number): void {
+   *  account, or null if the messages name theirs. */
+  carryRoute(account: number | null): void {
     this.#line = new WrittenLine(true);
-    this.namesAccounts = account === 0;
-    this.account = account;
+    this.namesAccounts = account === null;
+    this.account = account ?? 0;
   }
 
   get trafficClasses(): readonly TrafficClass[] {
@@ -278,7 +278,8 @@ export class FlowQueue {
   }
 
   #reset(): void {
-    this.#sorted = new SortedMessages(this.options, this.#trafficClasses, this.#warnOnce);
+    const shareBytes = (): number => this.core.backlogBound.linkBytesMax();
+    this.#sorted = new SortedMessages(this.options, this.#trafficClasses, this.#warnOnce, shareBytes);
     this.lastFlow = null;
     this.#countTables();
   }
@@ -474,7 +475,9 @@ export class FlowQueue {
     flow.forgetRedeliveriesIfEmpty();
     this.#finished(bytes);
     const { account } = flow.backlog;
-    if (this.heldBytes <= account.refusesAbove) account.refusesAbove = Number.POSITIVE_INFINITY;
+    if (this.heldBytes > account.refusesAbove) return;
+    account.refusesAbove = Number.POSITIVE_INFINITY;
+    account.refused = null;
   }
 
   #finished(bytes: number): void {
@@ -486,10 +489,9 @@ export class FlowQueue {
   // ---- dropping ----
 
   /** Drops the messages that are older than their traffic class's `max_age`, even while the link sends
-   *  nothing, and ends the waits for other senders that are no longer needed. */
+   *  nothing. */
   expire(now: Millis): void {
     for (const { options, backlogs } of this.#trafficClasses) {
-      for (const { senders } of backlogs) senders?.review();
       if (options.maxAgeMillis === 0) continue;
       for (const { flows } of backlogs) for (const flow of flows) while (this.#expire(flow, now));
     }

@@ -161,7 +161,9 @@ export class Publisher {
     this.#replyFrom = replyFrom;
     this.#numbersFrom = consumerTo;
     this.#numbersTo = replyTo;
-    this.kind = consumerTo > replyFrom ? FlowKind.Consumer : this.#kindOf(buf, line);
+    // A client is no consumer and no server, whatever its messages look like.
+    if (this.sender?.isClient === true) this.kind = FlowKind.Clients;
+    else this.kind = consumerTo > replyFrom ? FlowKind.Consumer : this.#kindOf(buf, line);
     if (this.kind === FlowKind.Clients) return;
     this.flowKey = this.subjectKey = hashBytes(0, buf, this.subjectFrom, this.subjectTo);
     if (this.kind === FlowKind.Consumer) this.flowKey = hashBytes(0, buf, replyFrom, consumerTo);
@@ -248,7 +250,11 @@ export class Publisher {
     if (isServiceReply(buf, this.subjectFrom, line.subjectTo)) return;
     const { name: caller, isFollowed } = callerOf(buf, line.headersFrom, line.headersTo);
     if (caller === this.account && !(this.isSystem && isFollowed)) return;
-    if (sender !== null && caller !== "") {
+    // A response may travel in the requester's account, with headers that the service has copied or chosen.
+    const isOwn = this.isSystem
+      ? caller !== ""
+      : sender?.account === caller || sender?.account === this.account;
+    if (sender !== null && isOwn) {
       this.account = sender.account;
       this.isSystem = false;
       this.sender = sender;

@@ -6,86 +6,84 @@ import { TABLE_BYTES, type Tables } from "./backlog-bound.ts";
 import { SENDERS_MAX } from "./constants.ts";
 import type { FlowSender } from "./sender.ts";
 
+interface Entry {
+  readonly flow: Flow;
+  /** The sender's latest delivery when its last message was queued here. */
+  delivery: number;
+  /** The earlier connection for which the flow waits. It is null once there is none left, and undefined until
+   *  the flow has had its first turn. */
+  predecessor?: Entry | null;
+}
+
 export class SenderFlows {
-  /** Holds the messages of the senders that find the table full, and the first message of a sender that must
-   *  wait for earlier connections. Sharing one flow keeps the memory linear if thousands reconnect. */
+  /** The flow of all senders that find no room for one of their own. */
   readonly shared: Flow;
-  readonly #flows = new Map<FlowSender, Flow>();
-  /** The senders with messages in `shared`, each with the sequence number of its last one, lowest first. */
-  readonly #sharing = new Map<FlowSender, number>();
-  /** The flows for which `shared` waits, and the senders on whose behalf it does so. */
-  readonly #awaited = new Map<Flow, FlowSender>();
+  readonly #entries = new Map<FlowSender, Entry>();
+  /** The sender of the last message in `shared`, whose earlier connections that flow already waits for. */
+  #lastSharing: FlowSender | null = null;
 
   constructor(
     private readonly newFlow: (sender: FlowSender | null) => Flow,
     private readonly tables: Tables,
   ) {
     this.shared = newFlow(null);
+    tables.bytes += TABLE_BYTES.flow;
   }
 
   get all(): Flow[] {
-    return [this.shared, ...this.#flows.values()];
+    return [this.shared, ...Array.from(this.#entries.values(), ({ flow }) => flow)];
   }
 
-  find(sender: FlowSender): Flow | undefined {
-    return this.#flows.get(sender);
-  }
-
-  /** Chooses the flow for a message with this sequence number, whose sender has no flow at present. */
+  /** @hot Chooses the flow for the message with this sequence number. */
   flowFor(sender: FlowSender, number: number): Flow {
-    this.#forgetSent();
-    const sharedUpTo = this.#sharing.get(sender);
-    const mustWait = sharedUpTo === undefined && this.#awaitEarlierConnections(sender, number);
-    if (mustWait || this.#flows.size >= SENDERS_MAX) {
-      if (!this.#sharing.delete(sender)) this.tables.bytes += TABLE_BYTES.entry;
-      this.#sharing.set(sender, number);
-      return this.shared;
-    }
-    const flow = this.newFlow(sender);
-    this.#flows.set(sender, flow);
+    const entry = this.#entries.get(sender) ?? this.#add(sender);
+    if (entry === null) return this.#share(sender, number);
+    entry.delivery = sender.lastDelivery;
+    return entry.flow;
+  }
+
+  /** Returns null if there is no room. */
+  #add(sender: FlowSender): Entry | null {
+    if (this.#entries.size >= SENDERS_MAX || !this.tables.hasRoom()) return null;
+    const entry = { flow: this.newFlow(sender), delivery: 0 };
+    this.#entries.set(sender, entry);
     this.tables.bytes += TABLE_BYTES.flow;
-    if (sharedUpTo !== undefined) flow.follow(this.shared, sharedUpTo);
-    return flow;
+    entry.flow.follow(this.shared);
+    return entry;
   }
 
-  /** Makes the message with this number in `shared` wait for the connections that may have been this
-   *  sender's. Returns whether any of them has messages waiting. */
-  #awaitEarlierConnections(sender: FlowSender, number: number): boolean {
-    let hasEarlier = false;
-    for (const [other, flow] of this.#flows) {
-      if (flow.isEmpty || !other.mayPrecede(sender)) continue;
-      this.shared.follow(flow, flow.lastNumber, number);
-      this.#awaited.set(flow, sender);
-      hasEarlier = true;
-    }
-    return hasEarlier || this.#sharing.keys().some((other) => other.mayPrecede(sender));
+  #share(sender: FlowSender, number: number): Flow {
+    if (sender === this.#lastSharing && !this.shared.isEmpty) return this.shared;
+    this.#lastSharing = sender;
+    for (const { flow, delivery } of this.#entries.values())
+      if (sender.mayContinue(flow.sender!, delivery)) this.shared.follow(flow, flow.lastNumber, number);
+    return this.shared;
   }
 
-  #forgetSent(): void {
-    for (const [sender, number] of this.#sharing) {
-      if (number >= this.shared.oldestNumber) return;
-      this.#sharing.delete(sender);
-      this.tables.bytes -= TABLE_BYTES.entry;
-    }
+  /** @hot Returns the flow of an earlier connection that must send before this sender's flow, or null. Only one
+   *  such flow is remembered at a time, because thousands of connections may each wait for thousands. */
+  predecessorOf(flow: Flow): Flow | null {
+    const own = this.#entries.get(flow.sender!)!;
+    if (own.predecessor === null) return null;
+    if (own.predecessor === undefined || !precedes(own.predecessor, flow)) own.predecessor = this.#find(flow);
+    return own.predecessor?.flow ?? null;
   }
 
-  /** Stops waiting for the connections that have gone on publishing, and so are other publishers. It must be
-   *  called regularly. */
-  review(): void {
-    this.#forgetSent();
-    for (const [flow, sender] of this.#awaited) {
-      if (flow.sender!.mayPrecede(sender)) continue;
-      this.shared.unfollow(flow);
-      this.#awaited.delete(flow);
-    }
+  #find(later: Flow): Entry | null {
+    for (const entry of this.#entries.values()) if (precedes(entry, later)) return entry;
+    return null;
   }
 
   /** Must be called when the scheduler has discarded an empty flow. */
   forget(flow: Flow): void {
-    if (this.#flows.get(flow.sender!) !== flow) return;
-    this.#flows.delete(flow.sender!);
-    this.#awaited.delete(flow);
+    if (this.#entries.get(flow.sender!)?.flow !== flow) return;
+    this.#entries.delete(flow.sender!);
     this.tables.bytes -= TABLE_BYTES.flow;
     flow.forgetLeaders();
   }
+}
+
+/** @hot */
+function precedes({ flow, delivery }: Entry, later: Flow): boolean {
+  return flow.oldestNumber < later.oldestNumber && later.sender!.mayContinue(flow.sender!, delivery);
 }

@@ -12,9 +12,14 @@ export class FlowSender {
    *  operator, such as `the edge server "store-7" at 10.0.0.7:51234`. */
   constructor(
     private readonly connection: number,
+    readonly isClient: boolean,
     readonly account: string,
     readonly words: string,
   ) {}
+
+  get lastDelivery(): number {
+    return this.#lastDelivery;
+  }
 
   /** @hot */
   delivered(number: number): void {
@@ -22,12 +27,12 @@ export class FlowSender {
     this.#lastDelivery = number;
   }
 
-  /** Whether this may be an earlier connection of the same publisher as `later`. A name or an address cannot
-   *  tell, because both may change with a reconnect. So it is true unless `later` was connected first, or
-   *  this connection has published since `later` began to. The messages of the two are then interleaved, and
+  /** Whether this may be a new connection of the publisher that made the `delivery` on the connection `earlier`.
+   *  A name or an address cannot tell, because both may change with a reconnect. So it is true unless this one
+   *  was connected first, or had already begun to publish. The messages of the two are then interleaved, and
    *  nats-server would not have kept them in one order either. */
-  mayPrecede(later: FlowSender): boolean {
-    return this.connection < later.connection && this.#lastDelivery < later.#firstDelivery;
+  mayContinue(earlier: FlowSender, delivery: number): boolean {
+    return earlier.connection < this.connection && delivery < this.#firstDelivery;
   }
 }
 

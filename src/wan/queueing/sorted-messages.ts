@@ -7,7 +7,7 @@ import { printableName } from "../../lib/printable.ts";
 import { isJetStreamAck, isJetStreamApi } from "../../protocol/subject/reserved.ts";
 import { Backlog, type Flow, type TrafficClass, type WaitingAccount } from "./backlog.ts";
 import type { Tables } from "./backlog-bound.ts";
-import { FLOWS_MAX, META_HOLD_MILLIS_MAX } from "./constants.ts";
+import { FLOWS_MAX, META_HOLD_MILLIS_MAX, TABLES_FRACTION } from "./constants.ts";
 import type { LinkOptions } from "./options.ts";
 import { ALL_ACCOUNTS, callerKeyOf, FlowKind, type Publisher, UNKNOWN_ACCOUNT } from "./publisher.ts";
 import { Scheduler } from "./scheduler.ts";
@@ -21,7 +21,10 @@ export type Warn = (kind: "claim" | "flows" | "redeliveries", text: () => string
 export class SortedMessages {
   readonly accounts = new Map<string, WaitingAccount>();
   readonly scheduler: Scheduler;
-  readonly tables: Tables = { bytes: 0 };
+  readonly tables: Tables = {
+    bytes: 0,
+    hasRoom: () => this.tables.bytes < this.shareBytes() * TABLES_FRACTION,
+  };
   /** The flow with the Raft log of JetStream's meta group. It is null until #holdMetaLog() makes it wait. */
   #heldMetaLog: Flow | null = null;
   /** The sequence number of the last message that was sorted again, and whose sender is no longer known. */
@@ -31,6 +34,8 @@ export class SortedMessages {
     options: LinkOptions,
     private readonly trafficClasses: readonly TrafficClass[],
     private readonly warn: Warn,
+    /** Returns the link's present share of `max_backlog`. */
+    private readonly shareBytes: () => number,
   ) {
     this.scheduler = new Scheduler(options);
   }
@@ -55,21 +60,15 @@ export class SortedMessages {
   /** Must be called for each message that enters the clients' flow. It keeps that flow in order with the
    *  others that the same clients can affect: an exporting account's flow, and JetStream's meta log. */
   #keepOrderOfClients(publisher: Publisher, buf: Uint8Array, backlog: Backlog, number: number): void {
-    const claimed = publisher.claimedCaller === "" ? null : this.#claim(publisher, backlog, number);
-    if (publisher.isSystemOnWire) return this.#holdApiCall(publisher, buf, claimed ?? backlog, number);
+    const claimed = publisher.claimedCaller === "" ? null : this.#claimedBy(publisher, backlog);
+    if (publisher.isSystemOnWire && isJetStreamApi(buf, publisher.subjectFrom, publisher.subjectTo))
+      (claimed ?? backlog).orderWithSenders(number);
+    if (claimed !== null) backlog.claim(claimed, number);
+    if (publisher.isSystemOnWire) return this.#holdMetaLog(publisher, buf, claimed ?? backlog);
     backlog.lastPublished = number;
     if (isJetStreamAck(buf, publisher.subjectFrom, publisher.subjectTo)) backlog.lastAcknowledged = number;
     if (publisher.wireAccount !== publisher.account)
       this.accounts.get(publisher.wireAccount)?.backlogs.get(backlog.trafficClass)?.confirmClaims(backlog);
-  }
-
-  /** An edge server that shares the system account sends a JetStream API call on that account's connection.
-   *  So the call has no sender of its own, and must wait for all senders of the caller's account. */
-  #holdApiCall(publisher: Publisher, buf: Uint8Array, caller: Backlog, number: number): void {
-    if (!isJetStreamApi(buf, publisher.subjectFrom, publisher.subjectTo)) return;
-    for (const flow of caller.senders?.all ?? []) caller.clients.follow(flow, flow.lastNumber, number);
-    if (caller.senders !== null) caller.lastPublished = caller.lastAcknowledged = number;
-    this.#holdMetaLog(publisher, buf, caller);
   }
 
   /** If the message is an API call such as a stream's deletion or seal, makes the Raft log of JetStream's
@@ -105,12 +104,9 @@ export class SortedMessages {
 
   /** Handles a message whose header names a calling account that we cannot verify. Returns that account's
    *  backlog, or null if the message cannot be a real service call. */
-  #claim({ account, claimedCaller, mayBeCall }: Publisher, backlog: Backlog, number: number): Backlog | null {
+  #claimedBy({ account, claimedCaller, mayBeCall }: Publisher, backlog: Backlog): Backlog | null {
     this.warn("claim", () => unprovenCaller(account, claimedCaller));
-    if (!mayBeCall) return null;
-    const caller = this.#backlogOf(this.#accountOf(claimedCaller, false), backlog.trafficClass);
-    backlog.claim(caller, number);
-    return caller;
+    return mayBeCall ? this.#backlogOf(this.#accountOf(claimedCaller, false), backlog.trafficClass) : null;
   }
 
   #accountOf(name: string, isSystem: boolean): WaitingAccount {
@@ -121,7 +117,8 @@ export class SortedMessages {
       ? this.trafficClasses.slice(-1)
       : this.trafficClasses.filter((trafficClass) => trafficClass.takesAccount(name));
     const counts = { bytes: 0, messages: 0, inFlightBytes: 0, refusesAbove: Number.POSITIVE_INFINITY };
-    const account = { name, isSystem, trafficClasses, backlogs: new Map(), largestFlow: null, ...counts };
+    const flows = { backlogs: new Map(), largestFlow: null, refused: null };
+    const account = { name, isSystem, trafficClasses, ...flows, ...counts };
     this.accounts.set(name, account);
     return account;
   }
