@@ -231,6 +231,11 @@ export const CLOSED_MAX = 10_000;
  *  close. */
 export const OTHER_SERVERS_MAX = 10_000;
 
+/** Maximum size in bytes of a response to a tenant's request in the system account. A response is copied
+ *  several times on its way. This is the largest max_payload that nats-server recommends, though it does not
+ *  limit its own responses. */
+export const TENANT_RESPONSE_BYTES_MAX = 8 * MIB;
+
 /** Maximum length in characters of any peer-supplied text that monitoring stores, such as a closed
  *  connection's user. Server ids and nkeys have 56 characters, so they fit. */
 export const KEPT_TEXT_MAX = 128;

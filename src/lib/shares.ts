@@ -1,10 +1,10 @@
 // Divides a limited capacity fairly among peers, so that no peer can use all of it.
 
-/** Counts how much of `capacity` each owner uses. Owners are identified by numbers that the caller
- *  chooses. */
-export class Shares {
+/** Counts how much of `capacity` each owner uses. Owners are identified by numbers or names that the
+ *  caller chooses. */
+export class Shares<Owner extends number | string = number> {
   used = 0;
-  readonly #amounts = new Map<number, number>();
+  readonly #amounts = new Map<Owner, number>();
 
   /** If `capacity` is lowered later, the owners keep what they use. */
   constructor(public capacity: number) {}
@@ -14,7 +14,7 @@ export class Shares {
    * single owner gets at most half of the capacity, two get a third each, and an owner that uses little
    * always finds room. Owner 0 is the server itself and may use everything.
    */
-  take(owner: number, amount: number): boolean {
+  take(owner: Owner, amount: number): boolean {
     const free = this.capacity - this.used - amount;
     const sum = this.of(owner) + amount;
     if (free < 0 || (owner !== 0 && sum > free)) return false;
@@ -23,7 +23,7 @@ export class Shares {
     return true;
   }
 
-  give(owner: number, amount: number): void {
+  give(owner: Owner, amount: number): void {
     this.used -= amount;
     const sum = this.of(owner) - amount;
     if (sum > 0) this.#amounts.set(owner, sum);
@@ -31,7 +31,7 @@ export class Shares {
   }
 
   /** Returns how much an owner uses. */
-  of(owner: number): number {
+  of(owner: Owner): number {
     return this.#amounts.get(owner) ?? 0;
   }
 

@@ -4,18 +4,23 @@
 
 import type { CloseReason } from "../connection/session/close.ts";
 import type { SessionCore } from "../connection/session/core.ts";
-import { InterestKind } from "../connection/session/kind.ts";
+import { InterestKind, Kind } from "../connection/session/kind.ts";
 import type { Session } from "../connection/session/session.ts";
 import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import { matches } from "../protocol/subject/match.ts";
 import { ACCOUNT_PINGS, USER_INFO } from "../protocol/subject/reserved.ts";
+import type { BacklogBound } from "../wan/queueing/backlog-bound.ts";
 import type { Forwarder } from "./routing/forward.ts";
 import { ServiceImport } from "./routing/imports/imports.ts";
 import { INTEREST_ONLY, internalInterest } from "./routing/imports/internal-interest.ts";
 import type { ServiceImportOptions } from "./routing/imports/options.ts";
 import { THRESHOLD_MILLIS } from "./routing/imports/options.ts";
-import type { Handler, SystemSubscriptions } from "./routing/receivers/system-subscriptions.ts";
+import type {
+  Handler,
+  InternalMessage,
+  SystemSubscriptions,
+} from "./routing/receivers/system-subscriptions.ts";
 import type { Trace } from "./routing/trace/trace.ts";
 
 /** Events about connections, for the code that publishes them in the system account. */
@@ -55,6 +60,7 @@ const SERVICES = [
 
 interface SystemCore extends Pick<SessionCore, "accounts" | "generations" | "interest" | "now"> {
   readonly forwarder: Pick<Forwarder, "importRouter">;
+  readonly backlogBound: BacklogBound;
 }
 
 export class System implements SystemSubscriptions {
@@ -65,6 +71,8 @@ export class System implements SystemSubscriptions {
     readonly count: number;
     readonly jetStreamDomains: ReadonlyMap<string, ReadonlySet<string>>;
   } = { count: Number.POSITIVE_INFINITY, jetStreamDomains: new Map() };
+  /** The number of requests that were rejected or dropped because of an overload. */
+  refusedRequests = 0;
   /** The handlers, indexed by the tag of their interest rows. Tag 0 is reserved for service responses, and
    *  tag 1 for advertise(). */
   readonly #handlers: (Handler | undefined)[] = [undefined, undefined];
@@ -110,6 +118,17 @@ export class System implements SystemSubscriptions {
   /** Whether the subject has a subscriber other than this server. Checked before a payload is built. */
   isWanted(subject: string): boolean {
     return this.core.forwarder.importRouter.wants(this.account, bytesOf(subject));
+  }
+
+  /** Decides whether a tenant's request from another server stays unanswered, and counts it if so. Such a
+   *  response, or even an error, travels in the system account. On a congested link, the responses would use
+   *  up that account's backlog, and its own messages would be lost. */
+  dropsRequest({ isImported, from }: InternalMessage): boolean {
+    const isLocal = (from?.kind === Kind.Client || from?.kind === Kind.Leaf) && from.account !== this.account;
+    if (!isImported || isLocal) return false;
+    const isDropped = this.core.backlogBound.hasLargeBacklog(this.core.accounts.text(this.account));
+    if (isDropped) this.refusedRequests++;
+    return isDropped;
   }
 
   // ---- called by the core ----

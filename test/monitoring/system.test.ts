@@ -3,33 +3,38 @@
 
 import { describe, expect, test } from "bun:test";
 import { SeededRandom } from "../../src/lib/random.ts";
+import type { Connz } from "../../src/monitoring/api/shapes/clients.ts";
 import { runAtOnce } from "../../src/monitoring/query/slices.ts";
 import { OtherServers } from "../../src/monitoring/system-account/other-servers.ts";
 import { SystemService } from "../../src/monitoring/system-account/service.ts";
 import type { ClientSession } from "../../src/router/client/session.ts";
 import type { Peer } from "../support/peer.ts";
-import { TestServer } from "../support/test-server.ts";
+import { complete, start, TestServer, type TestServerOptions, url } from "../support/test-server.ts";
 import { MonitoredInstance } from "./support.ts";
 
 const SYS = { user: "s", pass: "s" };
 
 /** A server connected to the system account; `works` counts how often its state was read. */
 class Speaking {
-  readonly server = new TestServer();
+  readonly server: TestServer;
   readonly client: Peer<ClientSession>;
   readonly service: SystemService;
   works = 0;
   /** Work that is delayed until there is time. */
   readonly waiting: (() => void)[] = [];
+  /** The tenant of each piece of work that was deferred. */
+  readonly tenants: (string | undefined)[] = [];
   busy = false;
   full = false;
 
-  constructor() {
+  constructor(options: TestServerOptions = {}) {
+    this.server = new TestServer(options);
     const { source } = new MonitoredInstance();
     this.service = new SystemService({
       source: { ...source, core: this.server.core, running: () => this.#running(source.running()) },
       listener: () => ({ host: "", port: 0, basePath: "", requests: new Map() }),
-      defer: (work) => {
+      defer: (work, tenant) => {
+        this.tenants.push(tenant);
         if (this.full) return false;
         if (this.busy) this.waiting.push(() => runAtOnce(work()));
         else runAtOnce(work());
@@ -196,6 +201,53 @@ describe("requests", () => {
     expect(speaking.hears()).toHaveLength(1);
     speaking.full = true;
     expect(speaking.asks(id("VARZ"))[0]!["error"]).toEqual({ code: 503, description: "too many requests" });
+    expect(speaking.server.core.system.refusedRequests).toBe(1);
+  });
+
+  test("of a tenant are charged to its account, whatever its headers claim", () => {
+    const speaking = new Speaking();
+    const header = 'NATS/1.0\r\nNats-Request-Info: {"acc":"SYS"}\r\n\r\n';
+    const tenant = speaking.server.client({ user: "a", pass: "a", headers: true });
+    speaking.tenants.length = 0;
+    tenant.send("PUB $SYS.REQ.ACCOUNT.PING.STATZ in 0", "");
+    tenant.send(`HPUB $SYS.REQ.SERVER.PING.CONNZ in ${header.length} ${header.length}`, header);
+    speaking.asks("$SYS.REQ.ACCOUNT.ACC.CONNZ");
+    expect(speaking.tenants).toEqual(["ACC", "ACC", undefined]);
+  });
+
+  test("of a tenant get no response of more than 8 MiB, and a list of long subjects is truncated", () => {
+    const speaking = new Speaking();
+    const tenant = speaking.server.client({ user: "a", pass: "a" });
+    for (let i = 0; i < 4_000; i++) tenant.send(`SUB ${String(i).padEnd(4_000, "x")} ${i}`);
+    const body = '{"subscriptions":true}';
+    tenant.send("SUB in in", `PUB $SYS.REQ.ACCOUNT.PING.CONNZ in ${body.length}`, body);
+    expect(tenant.receivedRaw().slice(0, 1_000)).toContain("the response has more than 8 MiB");
+    const { data } = speaking.asks("$SYS.REQ.ACCOUNT.ACC.CONNZ", body)[0] as { data: Connz };
+    const { subscriptions_list: listed, subscriptions_truncated: isTruncated } = data.connections![0]!;
+    expect([listed!.length, isTruncated]).toEqual([3_200, true]);
+  });
+
+  test("of a tenant in another region cannot fill the system account's backlog on a congested link", () => {
+    const gateway = { remotes: [{ name: "us", urls: [url("us")] }] };
+    const speaking = new Speaking({ backlogBytesMax: 1_000_000, gateway });
+    const { server } = speaking;
+    server.core.start(server.now);
+    const [inbound, us] = [server.inbound("us"), server.outbound("us")];
+    us.send(start("us", "$SYS"), "RS+ $SYS _R_.abcdef.>", "RS+ $SYS admin", complete("us", "$SYS"));
+    us.readableBytes = 0;
+    const tenant = server.client({ user: "a", pass: "a" });
+    for (let i = 0; i < 100; i++) tenant.send(`SUB ${String(i).padEnd(100, "x")} ${i}`);
+    const header = 'NATS/1.0\r\nNats-Request-Info: {"acc":"ACC"}\r\n\r\n';
+    const payload = `${header}{"subscriptions":true}`;
+    const line = `HMSG $SYS $SYS.REQ.ACCOUNT.ACC.CONNZ _R_.abcdef.ghijkl ${header.length} ${payload.length}`;
+    for (let i = 0; i < 200; i++, server.wait(10)) inbound.send(line, payload);
+    inbound.send(`RMSG $SYS ${id("VARZ")} admin 0`, "");
+    tenant.send("SUB in in", "PUB $SYS.REQ.ACCOUNT.PING.STATZ in 0", "");
+    expect(tenant.receivedRaw()).toContain("account_statz");
+    us.resumeReading();
+    const received = us.receivedRaw();
+    expect([received.includes("RMSG $SYS admin"), server.dropped]).toEqual([true, 0]);
+    expect(received.match(/RMSG \$SYS _R_/g)!.length + server.core.system.refusedRequests).toBe(200);
   });
 
   test("with any body get at most one response, and change nothing", () => {

@@ -61,6 +61,17 @@ test("requests over the queue limit are rejected, and the queued ones are answer
   expect(share.run(() => inOneStep(() => "answer"))).toBe("answer");
 });
 
+test("owners take turns, and one that floods leaves places for the others", async () => {
+  const { world, share } = makeWorld();
+  const order: string[] = [];
+  const ask = (owner: string) => share.run(() => inOneStep(() => order.push(owner)), owner);
+  share.run(() => takes(world, 400));
+  const flood = Array.from({ length: 100 }, () => ask("flood"));
+  await Promise.all([...flood, ask("one"), ask("one"), ask("two")]);
+  expect(order.slice(0, 6)).toEqual(["flood", "one", "two", "flood", "one", "flood"]);
+  expect(order).toHaveLength(16 + 3);
+});
+
 test("a very long response delays others for a few seconds at most", async () => {
   const { world, share } = makeWorld();
   share.run(() => takes(world, 60_000));

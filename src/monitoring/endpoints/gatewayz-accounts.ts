@@ -184,7 +184,7 @@ function* subjectLists(
     lastLength = subject.length;
     if (!page.matches(subject)) continue;
     for (const queue of queues) {
-      if (page.addMatch() && limits.line()) {
+      if (page.addMatch() && limits.line(subject.length)) {
         lines.push(subs === "list" ? subject : detail(core, session, subject, queue));
       }
     }

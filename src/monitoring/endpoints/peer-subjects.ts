@@ -27,7 +27,7 @@ export class PeerSubjects {
   /** Returns false if the response is full. */
   add(subject: string, limits: ScanLimits): boolean {
     if (this.#page.matches(subject) && this.#page.addMatch()) {
-      if (!limits.line()) return false;
+      if (!limits.line(subject.length)) return false;
       this.#lines.push(subject);
     }
     this.#count++;
@@ -60,7 +60,7 @@ export function* peerSubjects(
   const page = new SubjectPage(options);
   for (const [account, wanted] of rowsByAccount(links)) {
     yield* collect(core, account, wanted, lists, {
-      line: () => limits.line(),
+      line: (length) => limits.line(length),
       visit: () => page.visit() && limits.visit(),
     });
   }

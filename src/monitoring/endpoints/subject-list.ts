@@ -117,9 +117,9 @@ export function* subscriptionLists(
   const pace = new Pace();
   let isTruncated = false;
   for (const subscription of subscriptionsIn(client)) {
-    isTruncated = !limits.line();
-    if (isTruncated) break;
     const subject = core.subscriptions.subject(subscription);
+    isTruncated = !limits.line(subject.length);
+    if (isTruncated) break;
     lines.push(subs === "list" ? textOf(subject) : subscriptionDetail(core, subscription));
     if (pace.isOver(subject.length)) yield;
   }

@@ -114,6 +114,7 @@ const REGIONS = {
     "region server host",
     "1 for a server that is reported as `server missing` or `server cut off`, for up to 10 in each region.",
   ),
+  isthmus_system_refused_requests_total: counter("", "System account requests refused during an overload."),
   isthmus_undeliverable_responses_total: counter(
     "",
     "Responses that were dropped because the requester's region or leaf node was no longer connected.",

@@ -15,6 +15,7 @@ export function scrapeServers(scrape: MetricsWriter, core: Core): void {
   for (const [region, { configured }] of regions.states())
     if (configured) scrapeRegion(scrape, region, knownServers.ofRegion(region));
   scrape.add("isthmus_undeliverable_responses_total", NO_LABELS, core.forwarder.lostResponses);
+  scrape.add("isthmus_system_refused_requests_total", NO_LABELS, core.system.refusedRequests);
   if (!core.acceptsLeafs) return;
   const own = labelsOf({ region: regions.own });
   const { absent } = knownServers.edges.states(core.now());

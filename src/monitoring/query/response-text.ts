@@ -22,6 +22,8 @@ export class ResponseText {
   #parts: string[] = [];
   #length = 0;
 
+  constructor(private readonly bytesMax = RESPONSE_BYTES_MAX) {}
+
   /** Throws QueryError if the response becomes too large. */
   add(text: string): void {
     this.#parts.push(text);
@@ -48,16 +50,14 @@ export class ResponseText {
     this.#size += chunk.length;
     this.#parts = [];
     this.#length = 0;
-    if (this.#size > RESPONSE_BYTES_MAX) {
-      const max = RESPONSE_BYTES_MAX / MIB;
-      throw new QueryError(`the response has more than ${max} MiB; use limit and offset`);
-    }
+    if (this.#size > this.bytesMax)
+      throw new QueryError(`the response has more than ${this.bytesMax / MIB} MiB; use limit and offset`);
   }
 }
 
 /** The same text as `JSON.stringify(value, null, indent)` for plain objects, arrays and values. */
-export function* jsonInSlices(value: unknown, indent: 0 | 2): Sliced<Uint8Array<ArrayBuffer>> {
-  const text = new ResponseText();
+export function* jsonInSlices(value: unknown, indent: 0 | 2, max?: number): Sliced<Uint8Array<ArrayBuffer>> {
+  const text = new ResponseText(max);
   yield* write(text, value, " ".repeat(indent), indent === 0 ? "" : "\n", new Pace());
   return yield* text.bytes();
 }

@@ -2,6 +2,7 @@
 
 import { dateOf } from "../../lib/clock.ts";
 import { dateText } from "../../lib/go-time.ts";
+import { KEPT_TEXT_MAX } from "../../lib/limits.ts";
 import type { ResponseHead } from "../api/shapes/parts.ts";
 import type { MonitorSource } from "./source.ts";
 
@@ -50,9 +51,10 @@ export class ListLimits {
   #lines = LIST_MAX;
   #visits = VISITS_MAX;
 
-  /** Counts one more entry in the response. Returns false if the limit is exceeded. */
-  line(): boolean {
-    if (this.#lines-- > 0) return true;
+  /** Counts one more entry, or several if its text is long. Returns false if the limit is exceeded. */
+  line(length: number): boolean {
+    this.#lines -= Math.max(1, length / KEPT_TEXT_MAX);
+    if (this.#lines >= 0) return true;
     this.truncated = true;
     return false;
   }

@@ -1,9 +1,11 @@
 // Limits how much of the thread's time monitoring takes away from messages. One response is built at a time,
 // in slices with pauses between them. A few more requests can wait, and the rest are rejected. HTTP, the
-// system account and the admin socket each have their own budget, so that a flood of requests on one of them
-// does not delay the others.
+// admin socket, the system account's users and its tenants each have their own budget, so that a flood of
+// requests on one of them does not delay the others.
 
 import type { Millis } from "../../lib/clock.ts";
+import { Shares } from "../../lib/shares.ts";
+import { TurnQueue } from "../../wan/queueing/turn-queue.ts";
 import { runSlice, type Sliced } from "./slices.ts";
 
 /**
@@ -25,8 +27,9 @@ const SLICE_AGE_FRACTION = 1 / 500;
  *  for a minute. */
 const DEBT_MILLIS_MAX = 1_000;
 
-/** Maximum number of queued requests; further ones are rejected, since their clients would time out. */
-const WAITING_MAX = 16;
+/** The places for queued requests, of which one owner gets at most half. Further requests are rejected, since
+ *  their clients would time out. */
+const PLACES = 32;
 
 export interface BudgetClock {
   now(): Millis;
@@ -41,11 +44,10 @@ const SYSTEM_CLOCK: BudgetClock = {
 export class TimeBudget {
   #left: Millis = BURST_MILLIS;
   #at: Millis;
-  /** Number of unfinished responses, and how many of them have not started yet. */
-  #open = 0;
-  #waiting = 0;
-  /** Resolves when the most recently queued work has finished. */
-  #last: Promise<unknown> = Promise.resolve();
+  /** Whether a response is being built, or waits for the allowance. */
+  #isBusy = false;
+  readonly #places = new Shares<string>(PLACES);
+  readonly #waiting = new TurnQueue<() => void>();
 
   constructor(private readonly clock: BudgetClock = SYSTEM_CLOCK) {
     this.#at = clock.now();
@@ -54,32 +56,35 @@ export class TimeBudget {
   /**
    * Runs the work to its end. Returns the result directly if nothing else is waiting and one slice was
    * enough, and otherwise a promise. Returns null without running the work if too many requests are waiting.
+   * The owners of waiting requests take turns.
    */
-  run<T>(work: () => Sliced<T>): T | Promise<T> | null {
-    if (this.#open === 0 && this.#refilled() > 0) {
+  run<T>(work: () => Sliced<T>, owner = ""): T | Promise<T> | null {
+    if (!this.#isBusy && this.#refilled() > 0) {
       const sliced = work();
       const startedAt = this.clock.now();
       const done = this.#slice(sliced, 0);
-      return done === null ? this.#queued(() => this.#finish(sliced, startedAt)) : done.value;
+      if (done !== null) return done.value;
+      this.#isBusy = true;
+      return this.#finish(sliced, startedAt).finally(() => void this.#startNext());
     }
-    if (this.#waiting >= WAITING_MAX) return null;
-    this.#waiting++;
-    return this.#queued(() => this.#inSlices(work));
+    if (!this.#places.take(owner, 1)) return null;
+    const turn = new Promise<void>((start) => this.#waiting.add(start, owner));
+    if (!this.#isBusy) void this.#startNext();
+    return turn
+      .then(() => this.#places.give(owner, 1))
+      .then(() => this.#finish(work(), this.clock.now()))
+      .finally(() => void this.#startNext());
   }
 
-  #queued<T>(work: () => Promise<T>): Promise<T> {
-    this.#open++;
-    const finished = this.#last.then(work).finally(() => this.#open--);
-    this.#last = finished.catch(() => {});
-    return finished;
-  }
-
-  async #inSlices<T>(work: () => Sliced<T>): Promise<T> {
+  async #startNext(): Promise<void> {
+    const start = this.#waiting.first;
+    this.#isBusy = start !== undefined;
+    if (start === undefined) return;
     for (let left = this.#refilled(); left <= 0; left = this.#refilled()) {
       await this.clock.sleep(Math.ceil(-left / TIME_RATIO) + 1);
     }
-    this.#waiting--;
-    return this.#finish(work(), this.clock.now());
+    this.#waiting.served(start);
+    start();
   }
 
   /** Runs the remaining slices. Each pause is at least as long as the preceding slice, so that monitoring

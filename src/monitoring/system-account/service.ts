@@ -6,6 +6,7 @@ import { textOf, truncatedText } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { timeText } from "../../lib/go-time.ts";
 import { jsonOf } from "../../lib/json.ts";
+import { TENANT_RESPONSE_BYTES_MAX } from "../../lib/limits.ts";
 import type { Handler, InternalMessage } from "../../router/routing/receivers/system-subscriptions.ts";
 import { inBody, NO_OPTIONS } from "../query/options.ts";
 import { QueryError } from "../query/query.ts";
@@ -161,7 +162,8 @@ export class SystemService {
     const context = { listener: this.options.listener(), account };
     const data = yield* request.answer(this.options.source, inBody(values), context);
     if (data === null) return;
-    const text = yield* jsonInSlices({ server: this.#server.head(), data }, 0);
+    const bytesMax = message.isImported ? TENANT_RESPONSE_BYTES_MAX : undefined;
+    const text = yield* jsonInSlices({ server: this.#server.head(), data }, 0, bytesMax);
     this.options.source.core.system.publish(message.reply, text);
   }
 
@@ -182,14 +184,18 @@ export class SystemService {
     this.options.source.core.environment.wakeIn?.(0);
   }
 
+  /** A tenant is known by the account that its import has put into the subject, which it cannot forge. */
   #defer(message: InternalMessage, work: () => Sliced<void>): void {
-    if (this.options.defer(() => this.#try(message, work))) return;
+    const { system } = this.options.source.core;
+    const tenant = message.isImported ? requestedAccount(message.subject) : undefined;
+    if (system.dropsRequest(message) || this.options.defer(() => this.#try(message, work), tenant)) return;
+    system.refusedRequests++;
     this.#failed(message, new RequestError(503, "too many requests"));
   }
 
   *#try(message: InternalMessage, work: () => Sliced<void>): Sliced<void> {
     try {
-      yield* work();
+      if (!this.options.source.core.system.dropsRequest(message)) yield* work();
     } catch (error) {
       this.#failed(message, error);
     }
@@ -261,12 +267,12 @@ export function startSystemAccount(
   listener: () => MonitorListener,
   planTurn: () => void,
 ): SystemService {
-  const budget = new TimeBudget();
-  const defer = (work: () => Sliced<void>): boolean =>
-    budget.run(function* () {
+  const [own, ofTenants] = [new TimeBudget(), new TimeBudget()];
+  const defer: SystemOptions["defer"] = (work, tenant) =>
+    (tenant === undefined ? own : ofTenants).run(function* () {
       yield* work();
       planTurn();
       return true;
-    }) !== null;
+    }, tenant) !== null;
   return new SystemService({ source, listener, defer });
 }

@@ -252,11 +252,13 @@ function toHandlers(
   const { buf, subjectTo, replyFrom, replyTo, payloadFrom, size } = frame;
   const bodyFrom = payloadFrom + Math.max(0, frame.headerBytes);
   for (const handler of handlers) {
+    const headers = buf.slice(payloadFrom, bodyFrom);
     handler({
       subject: textOf(buf, subjectFrom, subjectTo),
       reply: buf.slice(replyFrom, replyTo),
-      headers: buf.slice(payloadFrom, bodyFrom),
+      headers,
       payload: buf.slice(bodyFrom, payloadFrom + size),
+      isImported: mentions(headers, REQUEST_INFO),
       from,
     });
   }

@@ -32,6 +32,7 @@ const LARGEST_MILLIS: Millis = 10;
 
 interface BoundQueue {
   readonly heldBytes: number;
+  readonly accounts: ReadonlyMap<string, { readonly bytes: number }>;
   /** Whether the queue has just kept a source paused. It then shrinks without losing anything. */
   readonly pausePolicy: { readonly isPausing: boolean };
   shorten(isNeeded: () => boolean): boolean;
@@ -68,6 +69,15 @@ export class BacklogBound {
   shareOf({ heldBytes }: BoundQueue): number {
     const availableBytes = this.bytesMax - this.usedBytes + heldBytes;
     return Math.max(this.#linkBytesMin, (availableBytes * FREE_MULTIPLE) / (FREE_MULTIPLE + 1));
+  }
+
+  /** Whether the account's messages on all links together take more than a small part of `max_backlog`. */
+  hasLargeBacklog(account: string): boolean {
+    const smallBytes = this.bytesMax * SMALL_FRACTION;
+    if (this.usedBytes <= smallBytes) return false;
+    let bytes = 0;
+    for (const { accounts } of this.queues) bytes += accounts.get(account)?.bytes ?? 0;
+    return bytes > smallBytes;
   }
 
   /** Must be called before a message is dropped from a queue that exceeds its share. If another queue is more

@@ -12,6 +12,8 @@ export interface InternalMessage {
   /** The unchanged header block. It is empty if there is none. */
   readonly headers: Uint8Array;
   readonly payload: Uint8Array;
+  /** Whether another account has sent it through a service import, at this or another server. */
+  readonly isImported: boolean;
   /** The connection that the message came from, or null for a response from another region. */
   readonly from: Sender | null;
 }
