@@ -48,7 +48,7 @@ export class QueueMonitor {
     if (now - (this.#overdue?.lastAt ?? now) >= KEPT_MILLIS) this.#overdue = null;
     if (queue.bytes === 0 || now < this.#checksAt) return;
     this.#checksAt = now + CHECK_MILLIS;
-    const isFull = queue.heldBytes >= FULL_SHARE * queue.core.backlogBound.linkBytesMax();
+    const isFull = queue.heldBytes >= FULL_SHARE * queue.core.backlogBound.linkBytesMax(queue);
     if (isFull && !queue.sheds) this.fullAt = now;
     const found = overdueIn(queue, this.#heldAt, now);
     if (found !== null) this.#overdue = { ...found, since: this.#overdue?.since ?? now, lastAt: now };

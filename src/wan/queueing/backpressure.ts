@@ -127,7 +127,7 @@ function refuse(queue: FlowQueue, flow: Flow): void {
 
 /** Whether the link exceeds `bytesMax` or its share of `max_backlog` by the fraction `surplus`. */
 function isOverBy(queue: FlowQueue, bytesMax: number, surplus: number): boolean {
-  return queue.heldBytes > Math.min(bytesMax, queue.core.backlogBound.linkBytesMax()) * (1 + surplus);
+  return queue.heldBytes > Math.min(bytesMax, queue.core.backlogBound.linkBytesMax(queue)) * (1 + surplus);
 }
 
 /** Returns the account that loses messages when `account` has added one too many. As in a tunnel, that is the

@@ -124,6 +124,10 @@ export const META_HOLD_MILLIS_MAX: Millis = 2 * GATEWAY_PING_MILLIS_MAX;
  *  four fifths of `max_backlog`, and several get equal shares. Source: Choudhury and Hahne, "Dynamic queue
  *  length thresholds for shared-memory packet switches", 1998. */
 export const FREE_MULTIPLE = 4;
+/** A leaf node connection's share is reduced by this fraction of what its account's other connections hold.
+ *  However many they are, they then stop at twice a link's multiple, and leave a ninth of `max_backlog` free.
+ *  With the whole amount, a connection with a small backlog would have no more room than the largest. */
+export const SIBLING_FRACTION = 1 / 2;
 /** A link may hold this much even while other links have used up `max_backlog`, so that an ordinary burst
  *  passes. */
 export const LINK_BYTES_MIN = 256 * 1024;

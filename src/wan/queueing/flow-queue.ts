@@ -14,7 +14,7 @@ import type { Millis } from "../../lib/clock.ts";
 import { INPUT_PAUSE_MILLIS, WRITE_DEADLINE_MILLIS } from "../../lib/limits.ts";
 import { printableName } from "../../lib/printable.ts";
 import { type Flow, type InFlightMessage, TrafficClass, type WaitingAccount } from "./backlog.ts";
-import { largestOf, memoryOf } from "./backlog-bound.ts";
+import { type Holder, largestOf, memoryOf } from "./backlog-bound.ts";
 import {
   SERVER_PENDING_BYTES,
   SLICE_STEPS,
@@ -46,6 +46,7 @@ export class FlowQueue {
   bytes = 0;
   /** The memory of the messages and their bookkeeping, as `max_backlog` counts it. */
   heldBytes = 0;
+  holder: Holder | null = null;
   readonly pausePolicy: PausePolicy = new PausePolicy(this);
   /** The flow of the most recently added message. */
   lastFlow: Flow | null = null;
@@ -155,12 +156,13 @@ export class FlowQueue {
 
   /** Whether the link holds more than its share of `max_backlog`. */
   get isOverBound(): boolean {
-    return this.heldBytes > this.core.backlogBound.linkBytesMax();
+    return this.heldBytes > this.core.backlogBound.linkBytesMax(this);
   }
 
   /** Whether adding `moreBytes` would exceed `pendingMax` or the link's share of `max_backlog`. */
   isFull(moreBytes: number, pendingMax: number): boolean {
-    return this.heldBytes + moreBytes > Math.min(pendingMax, this.core.backlogBound.linkBytesMax(moreBytes));
+    const shareBytes = this.core.backlogBound.linkBytesMax(this, moreBytes);
+    return this.heldBytes + moreBytes > Math.min(pendingMax, shareBytes);
   }
 
   /** The accounts that have had messages waiting since the queue was last empty, by name. */
@@ -278,7 +280,7 @@ export class FlowQueue {
   }
 
   #reset(): void {
-    const shareBytes = (): number => this.core.backlogBound.linkBytesMax();
+    const shareBytes = (): number => this.core.backlogBound.linkBytesMax(this);
     this.#sorted = new SortedMessages(this.options, this.#trafficClasses, this.#warnOnce, shareBytes);
     this.lastFlow = null;
     this.#countTables();
@@ -291,14 +293,14 @@ export class FlowQueue {
 
   #count(messages: number, bytes: number): void {
     if (this.#messages === 0) {
-      this.core.backlogBound.queues.add(this);
+      this.core.backlogBound.add(this);
       this.#drainRate = new DrainRate();
       this.pausePolicy.beginBacklog(this.core.now());
     }
     this.#messages += messages;
     this.bytes += bytes;
     this.#hold(memoryOf(bytes, messages));
-    if (this.#messages === 0) this.core.backlogBound.queues.delete(this);
+    if (this.#messages === 0) this.core.backlogBound.delete(this);
   }
 
   #countTables(): void {
@@ -309,7 +311,7 @@ export class FlowQueue {
 
   #hold(bytes: number): void {
     this.heldBytes += bytes;
-    this.core.backlogBound.usedBytes += bytes;
+    this.core.backlogBound.hold(this, bytes);
   }
 
   // ---- adding ----
@@ -613,7 +615,7 @@ export class FlowQueue {
     // Release the messages now: cached receivers may keep this session alive for a long time.
     this.#lines.dropAll();
     this.core.backlogBound.usedBytes -= this.heldBytes;
-    this.core.backlogBound.queues.delete(this);
+    this.core.backlogBound.delete(this);
     this.bytes = this.heldBytes = this.#tableBytes = this.#messages = 0;
     this.#leftOver = [];
     this.#trafficClasses = this.#trafficClasses.map((trafficClass) => new TrafficClass(trafficClass.options));

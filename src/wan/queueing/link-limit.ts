@@ -14,7 +14,7 @@ export interface Pause {
  *  substantially to that. */
 export function isOverLimit(queue: FlowQueue, account: string, bytesMax = Number.POSITIVE_INFINITY): boolean {
   const { heldBytes, accounts, core } = queue;
-  const limit = Math.min(bytesMax, core.backlogBound.linkBytesMax());
+  const limit = Math.min(bytesMax, core.backlogBound.linkBytesMax(queue));
   const small = limit * SMALL_FRACTION;
   const ownBytes = accounts.get(account)?.bytes ?? 0;
   return (

@@ -2,18 +2,26 @@
 // affected.
 
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
+import { freeze } from "../../lab/faults/faults.ts";
 import { countedAt } from "../../lab/monitoring/endpoints.ts";
 import { askedAll, idOf, type ServerReply } from "../../lab/monitoring/system.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { dialAsSpoke } from "../../lab/raw/raw-leaf.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
+import { loginOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import type { World } from "../../lab/topology/world.ts";
+import { World } from "../../lab/topology/world.ts";
+import { collect, reaches } from "../../lab/traffic/messages.ts";
 import { DEADLINE_MILLIS, eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();
 
 const CONNZ = "$SYS.REQ.ACCOUNT.PING.CONNZ";
+/** A ninth of this `max_backlog` holds 2,000 messages of 10 kB, but an equal share of 26 links does not. */
+const LIMITS = { top: { max_backlog: "256MB" }, leafnodes: { write_deadline: "10m" } };
+
+const bodyOf = (id: number): string => String(id).padEnd(10_000);
 
 describeWith("a box with a hostile tenant", ["isthmus", "2.15"], () => {
   let world: World;
@@ -67,4 +75,43 @@ describeWith("a box with a hostile tenant", ["isthmus", "2.15"], () => {
       );
     },
   );
+
+  test.each([25, 100])("loses nothing of another account beside %d slow leaf nodes", async (count) => {
+    const accounts = ["A", "B"];
+    world = await World.up({
+      clusters: [
+        { name: "BOX", kind: "isthmus", accounts, gateways: ["EAST"], ...LIMITS },
+        { name: "EAST", kind: "2.15", accounts, gateways: ["BOX"], leafnodes: null },
+        { name: "EDGE", kind: "2.15", accounts },
+      ],
+      links: [{ from: "EDGE", to: "BOX", account: "B", remote: { compression: "off" } }],
+    });
+    const box = world.member("BOX");
+    const [sender, receiver] = await world.clients(["EAST", "EDGE"], { account: "B" });
+    const received = await collect(receiver!, "orders");
+    await reaches(sender!, receiver!);
+    const slow = [];
+    for (let i = 0; i < count; i++) {
+      const leaf = await dialAsSpoke(box.ports.leaf!, { ...loginOf("A"), name: `a${i}`, cluster: `a${i}` });
+      leaf.send("LS+ feed\r\n");
+      await leaf.barrier();
+      leaf.pause();
+      slow.push(leaf);
+    }
+    const flooder = await world.client("BOX", { account: "A" });
+    const dropped = (account: string) =>
+      countedAt([box], new RegExp(`^isthmus_leaf_dropped_messages_total.*account="${account}"`));
+    await until("the slow leaf nodes have used up their share", async () => {
+      for (let i = 0; i < 10_000 / count; i++) flooder.publish("feed", bodyOf(i));
+      await flooder.flush();
+      return (await dropped("A")) > 0;
+    });
+    const resume = freeze(world.member("EDGE"));
+    for (let i = 0; i < 2_000; i++) sender!.publish("orders", bodyOf(i));
+    await reaches(sender!, await world.client("BOX", { account: "B" }));
+    resume();
+    await reaches(sender!, receiver!);
+    expect(received.texts.map(Number)).toEqual([...Array(2_000).keys()]);
+    for (const leaf of slow) leaf.close();
+  });
 });

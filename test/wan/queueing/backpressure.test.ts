@@ -543,6 +543,46 @@ describe("a congested link to a leaf node", () => {
     expect(idsOf(other.receivedRaw())).toEqual(range(80));
   });
 
+  describe.each([25, 100])("beside %d slow leaf nodes of another account", (count) => {
+    const backlogBytesMax = 8 * LIMIT;
+
+    function crowded() {
+      const { server, inbound } = congestedLink([], { backlogBytesMax, leaf: {} });
+      const slowLeaf = (name: string, account: keyof typeof LOGINS, subject: string) => {
+        const leaf = server.spoke(name, LOGINS[account]);
+        leaf.send(`LS+ ${subject}`);
+        leaf.readableBytes = 0;
+        leaf.answersPings = false;
+        return leaf;
+      };
+      const slow = range(count).map((at) => slowLeaf(`edge${at}`, "ACC", "feed"));
+      const send = (line: string, messages: number, first = 0): void => {
+        sendUntilPaused(inbound, line, messages, first);
+        server.wait(100);
+      };
+      const sent = 2_500 / count;
+      for (let i = 0; i < sent; i++) send("RMSG ACC feed", 1);
+      return { server, slow, sent, send, other: slowLeaf("other", "ACC2", "other") };
+    }
+
+    test("finds room that they have left free", () => {
+      const { server, send, other } = crowded();
+      const lost = server.dropped;
+      send("RMSG ACC2 other", 80);
+      expect([lost > 0, server.dropped, other.session.egress.full]).toEqual([true, lost, false]);
+    });
+
+    test("gets a quarter of max_backlog at their expense, and their losses are counted", () => {
+      const { server, slow, sent, send, other } = crowded();
+      for (let id = 0; id < 400; id += 40, send("RMSG ACC feed", 1)) send("RMSG ACC2 other", 40, id);
+      expect(server.core.backlogBound.usedBytes).toBeLessThan(backlogBytesMax);
+      for (const leaf of [other, ...slow]) leaf.resumeReading();
+      expect(idsOf(other.receivedRaw())).toEqual(range(400));
+      for (const leaf of slow) expect(idsOf(leaf.receivedRaw()).length + dropped(leaf)).toBe(sent + 10);
+      expect(server.core.backlogBound.usedBytes).toBe(0);
+    });
+  });
+
   test("still gets the requests for a queue group that has no other member", () => {
     const { inbound, leaf } = fullLeaf();
     sendUntilPaused(inbound, "RMSG ACC jobs + _INBOX.1 workers", 500);
