@@ -52,6 +52,10 @@ They are exported only if \`gateway.name\` has the form used in a pair, such as 
 Isthmus exports metrics for at most 1,000 gateways, 1,000 leaf nodes and 1,000 combinations of account,
 gateway and direction. For example, an account that uses two gateways in both directions takes four
 combinations, so there is room for 250 such accounts. \`isthmus_metrics_left_out\` counts what was omitted.
+Accounts get equal parts of the 1,000 leaf nodes, as far as they need them.
+
+A label's value is cut after 128 characters. It then ends with \`…\` and a digest of the whole value, so
+that different names keep separate series.
 
 Scrapes share [a limited amount of CPU time](limits.md#monitoring) with other monitoring requests, and get
 status 503 if too many requests are waiting. The health checks \`/livez\`, \`/readyz\` and \`/healthz\` are

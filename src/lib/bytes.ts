@@ -93,6 +93,12 @@ export function truncatedText(text: string): string {
   return text.length <= KEPT_TEXT_MAX ? text : `${textOf(bytesOf(text.slice(0, KEPT_TEXT_MAX)))}…`;
 }
 
+/** Returns a copy of the fields in which each text is truncated. */
+export function truncatedTexts<Fields extends Record<string, string>>(fields: Fields): Fields {
+  const entries = Object.entries(fields).map(([name, text]) => [name, truncatedText(text)]);
+  return Object.fromEntries(entries) as Fields;
+}
+
 /** Reports whether the range equals `expected`. */
 export function rangeEquals(buf: Uint8Array, from: number, to: number, expected: Uint8Array): boolean {
   const length = expected.length;

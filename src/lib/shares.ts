@@ -1,5 +1,14 @@
 // Divides a limited capacity fairly among peers, so that no peer can use all of it.
 
+/** Chooses up to `count` items, for which their owners take turns. Each owner's first items are chosen. */
+export function chosenInTurns<T>(items: Iterable<T>, count: number, ownerOf: (item: T) => unknown): T[] {
+  const ranked = [...Map.groupBy(items, ownerOf).values()].flatMap((own) => [...own.entries()]);
+  return ranked
+    .sort(([one], [other]) => one - other)
+    .slice(0, count)
+    .map(([, item]) => item);
+}
+
 /** Counts how much of `capacity` each owner uses. Owners are identified by numbers or names that the
  *  caller chooses. */
 export class Shares<Owner extends number | string = number> {

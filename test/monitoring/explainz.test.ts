@@ -300,3 +300,11 @@ describe("between accounts", () => {
     expect([ends("from=leaf&reply=inbox"), ends("from=client")]).toEqual([undefined, undefined]);
   });
 });
+
+test("long names of receivers are truncated", () => {
+  const name = "n".repeat(1_000);
+  instance.feed(instance.client("ann", name), "SUB a 1\r\nSUB a workers 2\r\n");
+  instance.feed(instance.spoke(name), "LS+ a\r\n");
+  const names: string[] | null = JSON.stringify(ask("subject=a")).match(/n{100,}…?/g);
+  expect(names).toEqual(Array(3).fill(`${"n".repeat(128)}…`));
+});

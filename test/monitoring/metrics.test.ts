@@ -236,6 +236,23 @@ describe("limits", () => {
     expect(scraped.all("isthmus_leaf_links")).toHaveLength(LEAF_SERIES_MAX);
     expect(scraped.one("isthmus_metrics_left_out", { what: "leafs" })).toBe(5);
     expect(scraped.one("isthmus_connections", { kind: "leaf" })).toBe(LEAF_SERIES_MAX + 5);
+    instance.spoke("late", "sam");
+    expect(scraped.again().one("isthmus_leaf_links", { leaf: "late" })).toBe(1);
+  });
+
+  test("long names of leaf nodes and accounts are shortened, and keep separate series", () => {
+    const { instance } = peopled();
+    const before = new Scraped(instance);
+    for (const end of ["a", "b"]) {
+      instance.spoke("\x7f".repeat(3_000) + end);
+      instance.feed(instance.core.outbounds[0]!, `A- ${"x".repeat(400)}${end}\r\n`);
+    }
+    const scraped = new Scraped(instance);
+    const samples = scraped.text.split("\n").filter((line) => line.startsWith("isthmus_"));
+    expect(Math.max(...samples.map(({ length }) => length))).toBeLessThan(350);
+    expect(new Set(samples.map((line) => line.slice(0, line.lastIndexOf(" ")))).size).toBe(samples.length);
+    for (const name of ["isthmus_leaf_links", "isthmus_gateway_account_messages_total"])
+      expect(scraped.all(name)).toHaveLength(before.all(name).length + 2);
   });
 });
 

@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { dateText } from "../../src/lib/go-time.ts";
 import { CLOSED_MAX } from "../../src/lib/limits.ts";
 import { PRODUCT_VERSION } from "../../src/lib/version.ts";
+import { nameTag } from "../../src/monitoring/endpoints/account-jwt.ts";
 import { ACCOUNTZ_OPTIONS, accountz } from "../../src/monitoring/endpoints/accountz.ts";
 import { HEALTHZ_OPTIONS, healthz } from "../../src/monitoring/endpoints/healthz.ts";
 import { routez } from "../../src/monitoring/endpoints/routez.ts";
@@ -384,4 +385,9 @@ test("memory and CPU use are those of this process", () => {
   expect(memBytes).toBeGreaterThan(1_000_000);
   expect(cpuPercent).toBeGreaterThan(0);
   expect(cores).toBeGreaterThanOrEqual(1);
+});
+
+test("the name in an account's JWT is truncated, because /connz repeats it for each connection", () => {
+  const operator = { account: () => ({ claims: { name: "n".repeat(100_000) } }) };
+  expect(nameTag({ operator } as never, "A")).toBe(`${"n".repeat(128)}…`);
 });

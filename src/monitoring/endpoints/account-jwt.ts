@@ -1,6 +1,7 @@
 // The fields that monitoring responses add for accounts and users with a JWT. Source: monitoring.md,
 // nats-server 2.15.
 
+import { truncatedText } from "../../lib/bytes.ts";
 import { dateOf } from "../../lib/clock.ts";
 import { dateText } from "../../lib/go-time.ts";
 import type { Core } from "../../server/router-core.ts";
@@ -12,7 +13,7 @@ const MILLIS = 1_000;
 
 /** The display name of an account: the name in its JWT, or the account's own name without a JWT. */
 export function nameTag(core: Core, account: string): string {
-  return core.operator?.account(account)?.claims.name || account;
+  return truncatedText(core.operator?.account(account)?.claims.name ?? "") || account;
 }
 
 /** Returns the JWT fields of /accountz for one account. An account from the configuration file has none. */

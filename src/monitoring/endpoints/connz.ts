@@ -2,7 +2,7 @@
 // monitoring.md, nats-server 2.15.
 
 import { Kind } from "../../connection/session/kind.ts";
-import { bytesOf } from "../../lib/bytes.ts";
+import { bytesOf, truncatedTexts } from "../../lib/bytes.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { timeText } from "../../lib/go-time.ts";
@@ -165,7 +165,7 @@ function entryFields(source: RouterSource, entry: Listed, options: ConnzOptions,
   return {
     ...connectionFields(core.environment.clock, session, subscriptionCount(session), stop ?? now),
     ...(stop === null ? {} : { stop: timeText(core.environment.clock, stop), reason }),
-    ...omitEmpty(softwareOf(session)),
+    ...omitEmpty(truncatedTexts(softwareOf(session))),
     ...(session instanceof EndedSession ? {} : tlsFields(source, session, options.auth)),
     ...(options.auth
       ? omitEmpty({
@@ -179,7 +179,7 @@ function entryFields(source: RouterSource, entry: Listed, options: ConnzOptions,
 }
 
 /** nats-server does not report a language for leaf nodes. */
-function softwareOf(session: Listed["session"]): Partial<Client> {
+function softwareOf(session: Listed["session"]): Pick<Client, "name" | "lang" | "version"> {
   if (session instanceof LeafSession) return { name: session.peer.serverName, version: session.peer.version };
   return { name: session.clientName, lang: session.lang, version: session.version };
 }

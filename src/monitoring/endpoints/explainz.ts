@@ -2,7 +2,7 @@
 // sent. It uses the same resolver as real messages, but changes no counters.
 
 import { Kind, Source } from "../../connection/session/kind.ts";
-import { bytesOf, textOf } from "../../lib/bytes.ts";
+import { bytesOf, textOf, truncatedText } from "../../lib/bytes.ts";
 import { IMPORT_DEPTH_MAX } from "../../lib/limits.ts";
 import { routingPrefixBytes } from "../../protocol/subject/reserved.ts";
 import { isPublishable } from "../../protocol/subject/subject.ts";
@@ -261,7 +261,7 @@ class Explainer {
     const { session, name: sid } = subscription;
     return {
       cid: session.id,
-      ...omitEmpty({ name: session.clientName, user: session.user }),
+      ...omitEmpty({ name: truncatedText(session.clientName), user: session.user }),
       sid,
       by: textOf(this.core.subscriptions.subject(subscription)),
       bytes: this.cost.client(subject, sid, this.message),
@@ -301,7 +301,7 @@ class Explainer {
   #member(subscription: Subscription): ExplainedReceiver {
     const { session, name: sid } = subscription;
     const by = textOf(this.core.subscriptions.subject(subscription));
-    return { cid: session.id, ...omitEmpty({ name: session.clientName }), sid, by };
+    return { cid: session.id, ...omitEmpty({ name: truncatedText(session.clientName) }), sid, by };
   }
 
   /** Explains the leaf nodes with plain interest. Queue members are listed with their queue groups
@@ -400,7 +400,7 @@ function isSubscribed({ row }: Subscription): boolean {
 
 function serverNames({ session }: LeafTarget | RouteTarget): ExplainedReceiver {
   if (session.kind === Kind.Route) return { rid: session.id, name: session.peer.serverName };
-  return { lid: session.id, name: session.peer.serverName, is_spoke: !session.peer.isSpoke };
+  return { lid: session.id, name: truncatedText(session.peer.serverName), is_spoke: !session.peer.isSpoke };
 }
 
 function chosenOf(clients: number, routes: number): string {

@@ -4,6 +4,7 @@
 import type { LeafUrl } from "../../connection/dialing/targets.ts";
 import { urlKey } from "../../connection/gateway/options.ts";
 import { Kind } from "../../connection/session/kind.ts";
+import { truncatedText, truncatedTexts } from "../../lib/bytes.ts";
 import type { Clock } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { rttText, timeText, uptimeText } from "../../lib/go-time.ts";
@@ -141,7 +142,7 @@ function leafRow(
   const now = core.now();
   return {
     id: link.id,
-    name: link.peer.serverName,
+    name: truncatedText(link.peer.serverName),
     is_spoke: !link.peer.isSpoke,
     ...omitEmpty({ is_isolated: link.peer.isolated }),
     account: nameOf(core, link),
@@ -166,22 +167,18 @@ function leafRow(
     loops,
     ...trafficClassFields([link], new LinkTotals(core.past.leafs.get(leafKey(link)), [link]).losses),
     ...wireFields(link),
-    ...omitEmpty({ last_error: link.lastError }),
+    ...omitEmpty({ last_error: truncatedText(link.lastError) }),
   };
 }
 
 function peerFields(link: LeafSession, remote: number | undefined): LeafPeer {
+  const { serverId: remote_id, version, cluster: remote_cluster, remoteAccount: remote_account } = link.peer;
   return {
     solicited: link.solicited,
     ...(remote === undefined ? {} : { remote }),
     ...(link instanceof LeafSolicited ? { url: leafUrlText(link.url) } : {}),
-    ...omitEmpty({
-      remote_id: link.peer.serverId,
-      version: link.peer.version,
-      remote_cluster: link.peer.cluster,
-      remote_account: link.peer.remoteAccount,
-      authorized_user: link.user,
-    }),
+    ...omitEmpty(truncatedTexts({ remote_id, version, remote_cluster, remote_account })),
+    ...omitEmpty({ authorized_user: link.user }),
   };
 }
 

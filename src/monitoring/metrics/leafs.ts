@@ -3,6 +3,7 @@
 
 import { NEVER } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
+import { chosenInTurns } from "../../lib/shares.ts";
 import type { LeafRemote } from "../../router/leaf/hub-session.ts";
 import type { LeafSession } from "../../router/leaf/session.ts";
 import type { Core } from "../../server/router-core.ts";
@@ -14,8 +15,8 @@ import type { MetricsWriter } from "./catalogue.ts";
 import { scrapeSessions, scrapeTrafficClasses, stillOpen } from "./gateways.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 
-/** The maximum number of leaf nodes that get series. It also applies, separately, to remotes and to
- *  routes. */
+/** The maximum number of leaf nodes that get series, which the accounts divide. It also applies, separately,
+ *  to remotes and to routes. */
 export const LEAF_SERIES_MAX = 1_000;
 
 export function* scrapeLeafs(scrape: MetricsWriter, core: Core, past: PastTraffic): Sliced<void> {
@@ -24,7 +25,7 @@ export function* scrapeLeafs(scrape: MetricsWriter, core: Core, past: PastTraffi
     if (session.wasReady) links.getOrInsert(leafKey(session), []).push(session);
   });
   for (const key of past.leafs.keys()) if (!links.has(key)) links.set(key, []);
-  const shown = [...links].slice(0, LEAF_SERIES_MAX);
+  const shown = chosenInTurns(links, LEAF_SERIES_MAX, ([key]) => key.split("\n", 2)[1]);
   for (const [key, sessions] of shown) {
     scrapeLink(scrape, core, past, key, stillOpen(core, sessions));
     yield;

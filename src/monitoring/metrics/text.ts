@@ -1,7 +1,8 @@
 // Writes the Prometheus text format, version 0.0.4. Metric families keep their order, and each has a HELP and
-// a TYPE line. Label values are escaped, because peers choose some of them.
+// a TYPE line. Label values are escaped and shortened, because peers choose some of them.
 
-import { printable, printableLines } from "../../lib/printable.ts";
+import { shortenedName } from "../../lib/digest.ts";
+import { printableLines } from "../../lib/printable.ts";
 import { ResponseText } from "../query/response-text.ts";
 import { forEachInSlices, type Sliced } from "../query/slices.ts";
 
@@ -58,7 +59,7 @@ export class MetricsText<Name extends string> {
 
 /** The format has no escape for most control characters, so they are escaped as in the log. */
 function escapedValue(value: string): string {
-  return printable(value).replace(/[\\"]/g, "\\$&");
+  return shortenedName(value).replace(/[\\"]/g, "\\$&");
 }
 
 function escapedHelp(help: string): string {

@@ -3,7 +3,7 @@
 
 import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import { freeze } from "../../lab/faults/faults.ts";
-import { countedAt } from "../../lab/monitoring/endpoints.ts";
+import { countedAt, metricsAt, monitor } from "../../lab/monitoring/endpoints.ts";
 import { askedAll, idOf, type ServerReply } from "../../lab/monitoring/system.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { dialAsSpoke } from "../../lab/raw/raw-leaf.ts";
@@ -113,5 +113,31 @@ describeWith("a box with a hostile tenant", ["isthmus", "2.15"], () => {
     await reaches(sender!, receiver!);
     expect(received.texts.map(Number)).toEqual([...Array(2_000).keys()]);
     for (const leaf of slow) leaf.close();
+  });
+
+  test("keeps its monitoring responses small beside leaf nodes with long names", async () => {
+    world = await World.up({
+      clusters: [
+        { name: "BOX", kind: "isthmus", accounts: ["A", "B"] },
+        { name: "EDGE", kind: "2.15", accounts: ["B"] },
+      ],
+      links: [{ from: "EDGE", to: "BOX", account: "B" }],
+    });
+    const box = world.member("BOX");
+    const hostile = [];
+    for (let i = 0; i < 50; i++) {
+      const name = `${"\x7f".repeat(16_000)}${i}`;
+      hostile.push(await dialAsSpoke(box.ports.leaf!, { ...loginOf("A"), name, cluster: `a${i}` }));
+    }
+    await eventually(async () => {
+      const scrape = await metricsAt(box);
+      const series = new Set(scrape.match(/^isthmus_leaf_links\{.*\} 1$/gm));
+      expect([series.size, scrape.includes('leaf="EDGE"')]).toEqual([51, true]);
+      // The names alone have 800,000 characters.
+      expect(scrape.length).toBeLessThan(500_000);
+      for (const path of ["leafz", "connz"])
+        expect(JSON.stringify(await monitor(box, path)).length).toBeLessThan(100_000);
+    });
+    for (const leaf of hostile) leaf.close();
   });
 });
