@@ -4,6 +4,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import { BACKLOG_BYTES_MAX } from "../../lib/limits.ts";
+import { Shares } from "../../lib/shares.ts";
 import { FREE_MULTIPLE, LINK_BYTES_MIN, SIBLING_FRACTION, SMALL_FRACTION } from "./constants.ts";
 
 /** The memory that a queued message needs in addition to its bytes: its size, sequence number and arrival
@@ -23,8 +24,6 @@ export const TABLE_BYTES = { backlog: 4_096, flow: 1_536, entry: 128 } as const;
 /** The total memory of one queue's bookkeeping. */
 export interface Tables {
   bytes: number;
-  /** Whether it may grow for the sake of fairness alone. */
-  hasRoom(): boolean;
 }
 
 /** How long we remember which queue or holder is largest. Searching for it at every drop would be too slow
@@ -73,6 +72,7 @@ export interface Holder {
 export class BacklogBound {
   /** The memory of all queued messages and their bookkeeping. */
   usedBytes = 0;
+  readonly #senderFlows = new Shares<string>(0);
   /** The holders for which messages wait. */
   readonly #holders = new Ranking<Holder>();
   readonly #ofAccounts = new Map<number, Holder>();
@@ -81,6 +81,13 @@ export class BacklogBound {
 
   get bytesMax(): number {
     return this.core.options.backlogBytesMax ?? BACKLOG_BYTES_MAX;
+  }
+
+  /** The memory of the senders' own flows on all links, by account. Dropping messages does not free it at
+   *  once, so many connections with one empty message each could otherwise use up `max_backlog`. */
+  get senderFlows(): Shares<string> {
+    this.#senderFlows.capacity = this.bytesMax * SMALL_FRACTION;
+    return this.#senderFlows;
   }
 
   /** Must be called when the first message enters a queue. */

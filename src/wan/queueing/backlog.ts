@@ -3,7 +3,7 @@
 
 import { SubjectList } from "../../access/permissions/subject-list.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { TABLE_BYTES, type Tables } from "./backlog-bound.ts";
+import { type BacklogBound, TABLE_BYTES, type Tables } from "./backlog-bound.ts";
 import { CLAIM_STEPS_MAX, CLAIMED_BYTES_MAX, FLOWS_MAX, SUBJECTS_MAX } from "./constants.ts";
 import type { Loss } from "./losses.ts";
 import type { TrafficClassOptions } from "./options.ts";
@@ -105,6 +105,7 @@ export class Backlog {
     readonly trafficClass: TrafficClass,
     readonly shares: BandShares,
     readonly tables: Tables,
+    readonly bound: BacklogBound,
   ) {
     tables.bytes += TABLE_BYTES.backlog;
   }
@@ -166,11 +167,11 @@ export class Backlog {
   }
 
   #newSenders(): SenderFlows {
-    return new SenderFlows((sender) => new Flow(this, 0, sender), this.tables);
+    return new SenderFlows(this, (sender) => new Flow(this, 0, sender));
   }
 
   /** Keeps a JetStream API call without a sender in order with the messages of all senders. An edge server
-   *  that shares the system account sends such calls on that account's connection, and not on the caller's. */
+   *  that shares the system account sends such calls on that account's connection, not on the caller's. */
   orderWithSenders(number: number): void {
     this.#lastCall = number;
     if (this.senders === null) return;

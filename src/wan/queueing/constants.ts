@@ -104,9 +104,6 @@ export const SUBJECTS_MAX = 4_096;
 /** The maximum number of clients and edge servers with a flow of their own, per account and traffic class.
  *  Only those with queued messages count. Further ones share a flow. */
 export const SENDERS_MAX = 4_096;
-/** Senders also share a flow once the queue's bookkeeping takes this fraction of its share of `max_backlog`.
- *  Otherwise many connections with one empty message each could use up all of it. */
-export const TABLES_FRACTION = 1 / 4;
 /** Limits how long a forged caller header can delay the account that it names. That account waits for the
  *  message only if the bytes ahead of it exceed the account's own backlog by at most this much, which is a
  *  tenth of a second at 20 Mbit/s. See claim() in backlog.ts. */

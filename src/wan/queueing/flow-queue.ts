@@ -280,8 +280,14 @@ export class FlowQueue {
   }
 
   #reset(): void {
-    const shareBytes = (): number => this.core.backlogBound.linkBytesMax(this);
-    this.#sorted = new SortedMessages(this.options, this.#trafficClasses, this.#warnOnce, shareBytes);
+    // The constructor's call finds no instance yet.
+    this.#sorted?.release();
+    this.#sorted = new SortedMessages(
+      this.options,
+      this.#trafficClasses,
+      this.#warnOnce,
+      this.core.backlogBound,
+    );
     this.lastFlow = null;
     this.#countTables();
   }

@@ -1,8 +1,8 @@
 // Gives each client and edge server a flow of its own within its account's backlog, and keeps the order of a
 // publisher that reconnects while its messages wait. The reasons are in decision 60.
 
-import type { Flow } from "./backlog.ts";
-import { TABLE_BYTES, type Tables } from "./backlog-bound.ts";
+import type { Backlog, Flow } from "./backlog.ts";
+import { TABLE_BYTES } from "./backlog-bound.ts";
 import { SENDERS_MAX } from "./constants.ts";
 import type { FlowSender } from "./sender.ts";
 
@@ -23,11 +23,11 @@ export class SenderFlows {
   #lastSharing: FlowSender | null = null;
 
   constructor(
+    private readonly backlog: Pick<Backlog, "account" | "tables" | "bound">,
     private readonly newFlow: (sender: FlowSender | null) => Flow,
-    private readonly tables: Tables,
   ) {
     this.shared = newFlow(null);
-    tables.bytes += TABLE_BYTES.flow;
+    backlog.tables.bytes += TABLE_BYTES.flow;
   }
 
   get all(): Flow[] {
@@ -44,10 +44,12 @@ export class SenderFlows {
 
   /** Returns null if there is no room. */
   #add(sender: FlowSender): Entry | null {
-    if (this.#entries.size >= SENDERS_MAX || !this.tables.hasRoom()) return null;
+    const { account, tables, bound } = this.backlog;
+    if (this.#entries.size >= SENDERS_MAX || !bound.senderFlows.take(account.name, TABLE_BYTES.flow))
+      return null;
     const entry = { flow: this.newFlow(sender), delivery: 0 };
     this.#entries.set(sender, entry);
-    this.tables.bytes += TABLE_BYTES.flow;
+    tables.bytes += TABLE_BYTES.flow;
     entry.flow.follow(this.shared);
     return entry;
   }
@@ -60,8 +62,8 @@ export class SenderFlows {
     return this.shared;
   }
 
-  /** @hot Returns the flow of an earlier connection that must send before this sender's flow, or null. Only one
-   *  such flow is remembered at a time, because thousands of connections may each wait for thousands. */
+  /** @hot Returns the flow of an earlier connection that must send before this sender's flow, or null. Only
+   *  one such flow is remembered at a time, because thousands of connections may each wait for thousands. */
   predecessorOf(flow: Flow): Flow | null {
     const own = this.#entries.get(flow.sender!)!;
     if (own.predecessor === null) return null;
@@ -78,8 +80,18 @@ export class SenderFlows {
   forget(flow: Flow): void {
     if (this.#entries.get(flow.sender!)?.flow !== flow) return;
     this.#entries.delete(flow.sender!);
-    this.tables.bytes -= TABLE_BYTES.flow;
+    this.backlog.tables.bytes -= TABLE_BYTES.flow;
+    this.#giveBack(1);
     flow.forgetLeaders();
+  }
+
+  /** Must be called when the whole backlog is discarded. */
+  release(): void {
+    this.#giveBack(this.#entries.size);
+  }
+
+  #giveBack(flows: number): void {
+    this.backlog.bound.senderFlows.give(this.backlog.account.name, flows * TABLE_BYTES.flow);
   }
 }
 

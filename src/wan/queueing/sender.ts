@@ -27,9 +27,9 @@ export class FlowSender {
     this.#lastDelivery = number;
   }
 
-  /** Whether this may be a new connection of the publisher that made the `delivery` on the connection `earlier`.
-   *  A name or an address cannot tell, because both may change with a reconnect. So it is true unless this one
-   *  was connected first, or had already begun to publish. The messages of the two are then interleaved, and
+  /** Whether this may be a new connection of the publisher that made the `delivery` on `earlier`. A name or
+   *  an address cannot tell, because both may change with a reconnect. So it is true unless this one was
+   *  connected first, or had already begun to publish. The messages of the two are then interleaved, and
    *  nats-server would not have kept them in one order either. */
   mayContinue(earlier: FlowSender, delivery: number): boolean {
     return earlier.connection < this.connection && delivery < this.#firstDelivery;

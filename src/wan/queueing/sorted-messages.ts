@@ -6,8 +6,8 @@ import type { Millis } from "../../lib/clock.ts";
 import { printableName } from "../../lib/printable.ts";
 import { isJetStreamAck, isJetStreamApi } from "../../protocol/subject/reserved.ts";
 import { Backlog, type Flow, type TrafficClass, type WaitingAccount } from "./backlog.ts";
-import type { Tables } from "./backlog-bound.ts";
-import { FLOWS_MAX, META_HOLD_MILLIS_MAX, TABLES_FRACTION } from "./constants.ts";
+import type { BacklogBound, Tables } from "./backlog-bound.ts";
+import { FLOWS_MAX, META_HOLD_MILLIS_MAX } from "./constants.ts";
 import type { LinkOptions } from "./options.ts";
 import { ALL_ACCOUNTS, callerKeyOf, FlowKind, type Publisher, UNKNOWN_ACCOUNT } from "./publisher.ts";
 import { Scheduler } from "./scheduler.ts";
@@ -21,10 +21,7 @@ export type Warn = (kind: "claim" | "flows" | "redeliveries", text: () => string
 export class SortedMessages {
   readonly accounts = new Map<string, WaitingAccount>();
   readonly scheduler: Scheduler;
-  readonly tables: Tables = {
-    bytes: 0,
-    hasRoom: () => this.tables.bytes < this.shareBytes() * TABLES_FRACTION,
-  };
+  readonly tables: Tables = { bytes: 0 };
   /** The flow with the Raft log of JetStream's meta group. It is null until #holdMetaLog() makes it wait. */
   #heldMetaLog: Flow | null = null;
   /** The sequence number of the last message that was sorted again, and whose sender is no longer known. */
@@ -34,8 +31,7 @@ export class SortedMessages {
     options: LinkOptions,
     private readonly trafficClasses: readonly TrafficClass[],
     private readonly warn: Warn,
-    /** Returns the link's present share of `max_backlog`. */
-    private readonly shareBytes: () => number,
+    private readonly bound: BacklogBound,
   ) {
     this.scheduler = new Scheduler(options);
   }
@@ -90,6 +86,12 @@ export class SortedMessages {
     this.#heldMetaLog?.forgetLeadersOlderThan(now - META_HOLD_MILLIS_MAX);
   }
 
+  /** Must be called when this instance is discarded. */
+  release(): void {
+    for (const { backlogs } of this.accounts.values())
+      for (const { senders } of backlogs.values()) senders?.release();
+  }
+
   /** Counts a message that enters the backlog or, with negative `bytes`, leaves it. */
   count(backlog: Backlog, bytes: number): void {
     const { trafficClass, account } = backlog;
@@ -131,6 +133,7 @@ export class SortedMessages {
       trafficClass,
       this.scheduler.sharesOf(account, trafficClass),
       this.tables,
+      this.bound,
     );
     account.backlogs.set(trafficClass, backlog);
     // This account's earlier calls may be queued under UNKNOWN_ACCOUNT, and must not be overtaken.

@@ -115,7 +115,8 @@ class Box {
         name,
         [...Array(count).keys()],
       ]);
-    expect(this.server.core.backlogBound.usedBytes).toBe(0);
+    const { usedBytes, senderFlows } = this.server.core.backlogBound;
+    expect([usedBytes, senderFlows.used]).toEqual([0, 0]);
     return arrived.map(([name]) => name);
   }
 }
@@ -159,13 +160,98 @@ describe.each(LINKS.flatMap((kind) => [[kind, false] as const, [kind, true] as c
       box.client("new").publish(2);
       noisy.publish(1);
       box.server.wait(200);
-      box.link.session.egress.age(box.server.now, 0);
       expect(box.drainInOrder().lastIndexOf("new")).toBeLessThan(BEGUN_MAX);
     });
   },
 );
 
+/** Returns the lines of a message with these headers. `verb` is HPUB or HMSG. */
+function withHeaders(verb: string, words: string, headers: string, body = ""): string[] {
+  const block = `NATS/1.0${headers}\r\n\r\n`;
+  return [`${verb} ${words} ${block.length} ${block.length + body.length}`, block + body];
+}
+
+const numbersOf = (name: string, arrived: readonly [string, number][]): number[] =>
+  arrived.flatMap(([each, number]) => (each === name ? number : []));
+const range = (count: number): number[] => [...Array(count).keys()];
+
+describe.each(LINKS)("on a congested %s, order is kept", (kind) => {
+  test.each([
+    ["client", "HPUB", " 404 No Messages"],
+    ["client", "HPUB", " 204 EOB"],
+    ["edge", "HMSG", " 204 EOB"],
+  ] as const)("if the data of a %s ends with %s%s, as another's does", (role, verb, status) => {
+    const box = new Box(kind);
+    const [other, own] = [box[role]("other"), box[role]("own")];
+    own.publish(500, "to.inbox");
+    box.server.wait(200);
+    other.peer.send(...withHeaders(verb, "to.inbox", status));
+    own.peer.send(...withHeaders(verb, "to.inbox", `${status}\r\nNumber: #own 500#`));
+    expect(numbersOf("own", box.drain())).toEqual(range(501));
+  });
+
+  test("if an old connection has a late message for another receiver", () => {
+    const box = new Box(kind);
+    const old = box.client("mobile");
+    old.publish(500);
+    box.server.wait(200);
+    box.client("mobile").publish(5);
+    old.peer.send("PUB elsewhere 0", "");
+    box.server.wait(200);
+    box.drainInOrder();
+  });
+});
+
 describe.each(["gateway", "route"] as const)("on a congested %s", (kind) => {
+  test.each([
+    ["plain", ""],
+    ["traced", "\r\nNats-Trace-Hop: 1"],
+  ])("a %s API call on an edge server's system connection follows its other messages", (_, more) => {
+    const { box, call } = withSystemConnection();
+    box.edge("edge").publish(500);
+    box.server.wait(200);
+    call("#edge 500#", more);
+    expect(numbersOf("edge", box.drain())).toEqual(range(501));
+  });
+
+  test("an edge server's messages do not overtake its earlier API call", () => {
+    const { box, call } = withSystemConnection();
+    const edge = box.edge("edge");
+    box.edge("noisy").publish(500);
+    box.server.wait(200);
+    call("#edge 0#");
+    edge.peer.send("LMSG to.all 8", "#edge 1#");
+    expect(numbersOf("edge", box.drain())).toEqual([0, 1]);
+  });
+
+  /** An edge server in the box's JetStream domain makes ACC's API calls in the system account. */
+  function withSystemConnection() {
+    const names = { serverId: "NBOX", serverName: "box", version: "2.15.2", cluster: "A" };
+    const box = new Box(kind, { leaf: { identity: { ...names, maxPayload: 1_048_576, domain: "shop" } } });
+    box.link.send("RS+ $SYS $JS.API.>");
+    const system = box.server.spoke("edge", { user: "s", pass: "s", domain: "shop" });
+    const call = (body: string, more = ""): void => {
+      const headers = `\r\nNats-Request-Info: {"acc":"ACC"}${more}`;
+      system.send(...withHeaders("HMSG", "$JS.API.STREAM.PURGE.ORDERS _R_.abcdef.x", headers, body));
+    };
+    return { box, call };
+  }
+
+  test("a service's responses stay in order if one of them names another caller", () => {
+    const service = { account: "ACC2", subject: "service", to: "call", share: false };
+    const services = [{ ...service, response: "stream", thresholdMillis: NEVER_MILLIS } as const];
+    const box = new Box(kind, { traffic: [{ account: "ACC", streams: [], services, mappings: [] }] });
+    const [caller, exporter] = [box.client("caller"), box.client("exporter", ACC2)];
+    exporter.peer.send("SUB service 1");
+    caller.peer.send("PUB call to.inbox 0", "");
+    const reply = exporter.peer.received()[0]!.split(" ")[3]!;
+    exporter.publish(500);
+    box.server.wait(200);
+    exporter.peer.send(...withHeaders("HPUB", reply, '\r\nNats-Request-Info: {"acc":"$G"}', "#response 0#"));
+    exporter.peer.send(`PUB ${reply} 12`, "#response 1#");
+    expect(numbersOf("response", box.drain())).toEqual([0, 1]);
+  });
+
   test.each([
     ["another account", ACC2],
     ["the system account", { user: "s", pass: "s" }],
@@ -240,6 +326,48 @@ test("senders that find the table full share a flow, and nothing is reordered or
 describe("at max_backlog", () => {
   const dropped = ({ link }: Box): number => link.session.counters[Count.Dropped]!;
 
+  test("a smaller sender does not cut the middle out of an upload that can be paused", () => {
+    const box = new Box("gateway", { backlogBytesMax: 8_000_000 });
+    const [feed, upload] = [box.client("feed"), box.client("upload")];
+    [feed.peer.link.canPause, upload.peer.link.canPause] = [false, true];
+    upload.publish(5_800);
+    box.server.wait(100);
+    feed.publish(1_000);
+    box.take(3_000_000);
+    upload.publish(100);
+    expect([dropped(box) > 0, numbersOf("upload", box.drain())]).toEqual([true, range(5_900)]);
+  });
+
+  test("the end of a refused upload does not slip through while the link is over its limit", () => {
+    const box = new Box("gateway", { backlogBytesMax: 8_000_000 });
+    const [upload, large] = [box.client("upload"), box.client("large")];
+    [upload.peer.link.canPause, large.peer.link.canPause] = [false, true];
+    while (!large.peer.session.awaitsRoom) large.publish(10);
+    large.publish(100);
+    box.server.wait(100);
+    upload.peer.send("PUB to.all 500000", "#upload 0#".padEnd(500_000, "."));
+    box.take(30_000);
+    upload.peer.send("PUB to.all 10", "#upload 1#");
+    expect([dropped(box), numbersOf("upload", box.drain())]).toEqual([2, []]);
+  });
+
+  test("the flows of one tenant's many connections cost another tenant no messages", () => {
+    const box = new Box("gateway", { backlogBytesMax: 8_000_000 });
+    for (const name of ["slow-1", "slow-2", "slow-3"]) {
+      const leaf = box.server.spoke(name, ACC);
+      leaf.send("LS+ feed");
+      leaf.readableBytes = 0;
+    }
+    const crowd = Array.from({ length: 2_000 }, (_, i) => box.client(`c${i}`));
+    crowd[0]!.publish(100, "feed");
+    box.server.wait(200);
+    for (const { peer } of crowd) peer.send("PUB feed 0", "");
+    const other = box.client("other", ACC2);
+    other.peer.link.canPause = false;
+    other.publish(2_000);
+    expect(numbersOf("other", box.drain())).toEqual(range(2_000));
+  });
+
   /** The noisy edge sends 12 MB, and the quiet one a message for each 100 kB of that. */
   function flood(kind: (typeof LINKS)[number], canPause: boolean) {
     const box = new Box(kind, { backlogBytesMax: 8_000_000 });
@@ -267,7 +395,7 @@ describe("at max_backlog", () => {
   test.each(LINKS)("only the largest sender on a %s loses messages, and each is counted", (link) => {
     const { box } = flood(link, false);
     const { quiet = [], noisy = [] } = Object.groupBy(box.drain(), ([name]) => name);
-    expect(quiet.map(([, number]) => number)).toEqual([...Array(120).keys()]);
+    expect(quiet.map(([, number]) => number)).toEqual(range(120));
     expect([dropped(box) > 0, noisy.length + dropped(box)]).toEqual([true, 12_000]);
   });
 });
