@@ -32,8 +32,8 @@ const LARGEST_MILLIS: Millis = 10;
 
 interface BoundQueue {
   readonly heldBytes: number;
-  /** The id of the account to which the link belongs, or 0 if it carries several accounts. */
-  readonly account: number;
+  /** The id of a leaf node connection's account, or 0 for a gateway or route. */
+  readonly leafAccount: number;
   /** BacklogBound sets this while messages wait in the queue. */
   holder: Holder | null;
   readonly accounts: ReadonlyMap<string, { readonly bytes: number }>;
@@ -93,7 +93,7 @@ export class BacklogBound {
   /** Must be called when the first message enters a queue. */
   add(queue: BoundQueue): void {
     if (queue.holder !== null) return;
-    const { account } = queue;
+    const account = queue.leafAccount;
     const holder = this.#ofAccounts.get(account) ?? { account, heldBytes: 0, queues: new Ranking() };
     if (account !== 0) this.#ofAccounts.set(account, holder);
     this.#holders.add(holder);

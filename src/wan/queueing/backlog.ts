@@ -162,7 +162,7 @@ export class Backlog {
     this.senders ??= this.#newSenders();
     const flow = this.senders.flowFor(sender, number);
     const lastAnonymous = Math.max(lastResorted, this.#lastCall);
-    if (flow.lastNumber < lastAnonymous) flow.followNextOf(this.clients, number, lastAnonymous);
+    if (flow.lastNumber < lastAnonymous) flow.followAnonymous(number, lastAnonymous);
     return flow;
   }
 
@@ -326,10 +326,19 @@ export class Flow extends WaitingMessages {
   }
 
   /** Makes our messages numbered `first` or higher wait for everything now queued in `other`, and for the
-   *  messages that `other` is itself waiting for. Messages numbered above `upTo` are left out. */
-  followNextOf(other: Flow, first: number, upTo = Number.POSITIVE_INFINITY): void {
-    this.follow(other, Math.min(other.lastNumber, upTo), first);
-    for (const [leader, { last }] of other.#leaders ?? []) this.follow(leader, Math.min(last, upTo), first);
+   *  messages that `other` is itself waiting for. */
+  followNextOf(other: Flow, first: number): void {
+    this.follow(other, other.lastNumber, first);
+    for (const [leader, { last }] of other.#leaders ?? []) this.follow(leader, last, first);
+  }
+
+  /** Like followNextOf() for the clients' flow, up to the number `upTo`. The senders' flows are left out,
+   *  because each of thousands would otherwise follow all the others. */
+  followAnonymous(first: number, upTo: number): void {
+    const { clients } = this.backlog;
+    this.follow(clients, Math.min(clients.lastNumber, upTo), first);
+    for (const [leader, { last }] of clients.#leaders ?? [])
+      if (!leader.isOfSenders) this.follow(leader, Math.min(last, upTo), first);
   }
 
   /** The flow that must send before this one, or null if there is none. Of several such flows, it is the one
@@ -373,8 +382,8 @@ export class Flow extends WaitingMessages {
   }
 
   /** Whether more than `bytesMax` is queued in this flow and in all flows that it waits for, directly or
-   *  indirectly. The flow `except` is left out. To bound the work that a tenant can cause, it also returns
-   *  true if there are too many flows to visit. */
+   *  indirectly. The flow `except` and its account's senders are left out. To bound the work that a tenant
+   *  can cause, it also returns true if there are too many flows to visit. */
   exceeds(bytesMax: number, except: Flow): boolean {
     const flows = new Set<Flow>([this]);
     let sum = 0;
@@ -382,10 +391,12 @@ export class Flow extends WaitingMessages {
     for (const flow of flows) {
       sum +=
         flow.bytes + (flow.inFlight === null ? 0 : flow.inFlight.message.length - flow.inFlight.sentBytes);
-      steps += flow.#leaders?.size ?? 0;
-      if (sum > bytesMax || steps > CLAIM_STEPS_MAX) return true;
-      for (const [leader, { last }] of flow.#leaders ?? [])
+      if (sum > bytesMax) return true;
+      for (const [leader, { last }] of flow.#leaders ?? []) {
+        if (leader.isOfSenders && leader.backlog === except.backlog) continue;
+        if (++steps > CLAIM_STEPS_MAX) return true;
         if (leader !== except && leader.oldestNumber <= last) flows.add(leader);
+      }
     }
     return false;
   }

@@ -39,11 +39,12 @@ export class DirtyList {
   readonly first = new Set<Egress>();
   /** The client or edge server whose messages are being delivered. All output is attributed to it. */
   sender: FlowSender | null = null;
-  #deliveries = 0;
+  /** The number of the delivery that is under way, or comes next. */
+  delivery = 1;
 
   /** @hot Ends a delivery that began by setting `sender`. */
   endDelivery(messages: number): void {
-    if (messages > 0) this.sender?.delivered(++this.#deliveries);
+    if (messages > 0) this.sender?.delivered(this.delivery++);
     this.sender = null;
   }
 
@@ -210,7 +211,7 @@ export class Egress implements ArenaBlock {
   /** @hot Commits what was written up to `to`. It is flushed at the end of the turn. */
   mark(): void {
     if (this.#observer !== null) this.#observe(this.#observer);
-    this.#runs?.note(this.dirties.sender, this.#origin + this.to);
+    this.#runs?.note(this.dirties.sender, this.#origin + this.to, this.dirties.delivery);
     if (!this.dirty) {
       this.dirty = true;
       this.dirties.list.push(this);
@@ -401,7 +402,7 @@ export class Egress implements ArenaBlock {
   sort(queue: FlowQueue): void {
     if (this.to > this.from) this.#seal();
     // The fast path has not marked its output yet if it needs a new block.
-    this.#runs!.note(this.dirties.sender, this.#origin + this.to);
+    this.#runs!.note(this.dirties.sender, this.#origin + this.to, this.dirties.delivery);
     // The transport can have seen the first block only if the queue is empty and the output is not encoded.
     const isOffered = this.#sealed.length > 0 && this.#encoded === null && queue.bytes === 0;
     if (isOffered && !queue.isHeld) this.#fixFirst(queue, this.#sealed[0]!);

@@ -109,6 +109,11 @@ export class FlowQueue {
     this.account = account ?? 0;
   }
 
+  /** The id of a leaf node connection's account, or 0 for a gateway or route. */
+  get leafAccount(): number {
+    return this.#line.isOfRoute ? 0 : this.account;
+  }
+
   get trafficClasses(): readonly TrafficClass[] {
     return this.#trafficClasses;
   }

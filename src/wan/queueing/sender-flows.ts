@@ -8,7 +8,7 @@ import type { FlowSender } from "./sender.ts";
 
 interface Entry {
   readonly flow: Flow;
-  /** The sender's latest delivery when its last message was queued here. */
+  /** The delivery of the sender's last message in this flow. */
   delivery: number;
   /** The earlier connection for which the flow waits. It is null once there is none left, and undefined until
    *  the flow has had its first turn. */
@@ -21,6 +21,8 @@ export class SenderFlows {
   readonly #entries = new Map<FlowSender, Entry>();
   /** The sender of the last message in `shared`, whose earlier connections that flow already waits for. */
   #lastSharing: FlowSender | null = null;
+  /** No flow with messages has an earlier `delivery`. A sender that began before it needs no search. */
+  #leastDelivery = Number.POSITIVE_INFINITY;
 
   constructor(
     private readonly backlog: Pick<Backlog, "account" | "tables" | "bound">,
@@ -38,7 +40,8 @@ export class SenderFlows {
   flowFor(sender: FlowSender, number: number): Flow {
     const entry = this.#entries.get(sender) ?? this.#add(sender);
     if (entry === null) return this.#share(sender, number);
-    entry.delivery = sender.lastDelivery;
+    entry.delivery = sender.queuedDelivery;
+    this.#leastDelivery = Math.min(this.#leastDelivery, entry.delivery);
     return entry.flow;
   }
 
@@ -57,8 +60,10 @@ export class SenderFlows {
   #share(sender: FlowSender, number: number): Flow {
     if (sender === this.#lastSharing && !this.shared.isEmpty) return this.shared;
     this.#lastSharing = sender;
+    if (!sender.beganAfter(this.#leastDelivery)) return this.shared;
     for (const { flow, delivery } of this.#entries.values())
       if (sender.mayContinue(flow.sender!, delivery)) this.shared.follow(flow, flow.lastNumber, number);
+    this.#findLeastDelivery();
     return this.shared;
   }
 
@@ -72,8 +77,16 @@ export class SenderFlows {
   }
 
   #find(later: Flow): Entry | null {
+    if (!later.sender!.beganAfter(this.#leastDelivery)) return null;
     for (const entry of this.#entries.values()) if (precedes(entry, later)) return entry;
+    this.#findLeastDelivery();
     return null;
+  }
+
+  #findLeastDelivery(): void {
+    this.#leastDelivery = Number.POSITIVE_INFINITY;
+    for (const { flow, delivery } of this.#entries.values())
+      if (!flow.isEmpty) this.#leastDelivery = Math.min(this.#leastDelivery, delivery);
   }
 
   /** Must be called when the scheduler has discarded an empty flow. */

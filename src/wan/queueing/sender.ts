@@ -4,9 +4,10 @@
 /** A client or an accepted leaf node connection of a tenant. Its queued messages may outlive the connection,
  *  so it does not refer to the session. */
 export class FlowSender {
-  /** The numbers of its first and its latest delivery, in one sequence for the whole server. */
+  /** The number of its first delivery, in one sequence for the whole server. */
   #firstDelivery = Number.POSITIVE_INFINITY;
-  #lastDelivery = 0;
+  /** The last delivery in the run of its messages that is being added to a queue. SenderRuns sets it. */
+  queuedDelivery = 0;
 
   /** `connection` is the connection's id, which is higher for a later connection. `words` name it for an
    *  operator, such as `the edge server "store-7" at 10.0.0.7:51234`. */
@@ -17,14 +18,13 @@ export class FlowSender {
     readonly words: string,
   ) {}
 
-  get lastDelivery(): number {
-    return this.#lastDelivery;
-  }
-
   /** @hot */
   delivered(number: number): void {
-    if (this.#lastDelivery === 0) this.#firstDelivery = number;
-    this.#lastDelivery = number;
+    if (number < this.#firstDelivery) this.#firstDelivery = number;
+  }
+
+  beganAfter(delivery: number): boolean {
+    return delivery < this.#firstDelivery;
   }
 
   /** Whether this may be a new connection of the publisher that made the `delivery` on `earlier`. A name or
@@ -32,7 +32,7 @@ export class FlowSender {
    *  connected first, or had already begun to publish. The messages of the two are then interleaved, and
    *  nats-server would not have kept them in one order either. */
   mayContinue(earlier: FlowSender, delivery: number): boolean {
-    return earlier.connection < this.connection && delivery < this.#firstDelivery;
+    return earlier.connection < this.connection && this.beganAfter(delivery);
   }
 }
 
@@ -42,18 +42,22 @@ export class SenderRuns {
   /** The completed runs, oldest first. */
   readonly #ends: number[] = [];
   readonly #senders: (FlowSender | null)[] = [];
+  readonly #deliveries: number[] = [];
   /** The newest run. */
+  #delivery = 0;
   #end = 0;
   #sender: FlowSender | null = null;
 
-  /** @hot Records that `sender` has written the bytes since the last call, up to `end`. */
-  note(sender: FlowSender | null, end: number): void {
+  /** @hot Records that `sender` has written the bytes up to `end` in this delivery. */
+  note(sender: FlowSender | null, end: number, delivery: number): void {
     if (end === this.#end) return;
     if (sender !== this.#sender) {
       this.#ends.push(this.#end);
       this.#senders.push(this.#sender);
+      this.#deliveries.push(this.#delivery);
       this.#sender = sender;
     }
+    this.#delivery = delivery;
     this.#end = end;
   }
 
@@ -65,6 +69,7 @@ export class SenderRuns {
     if (count === 0) return;
     ends.copyWithin(0, count).length -= count;
     this.#senders.copyWithin(0, count).length -= count;
+    this.#deliveries.copyWithin(0, count).length -= count;
   }
 
   /** Calls `visit` for each run within the positions [from, to), and forgets the runs up to there. */
@@ -72,7 +77,9 @@ export class SenderRuns {
     for (let [index, at] = [0, from]; at < to; index++) {
       const end = Math.min(this.#ends[index] ?? to, to);
       if (end <= at) continue;
-      visit(index < this.#ends.length ? this.#senders[index]! : this.#sender, at, end);
+      const sender = index < this.#ends.length ? this.#senders[index]! : this.#sender;
+      if (sender !== null) sender.queuedDelivery = this.#deliveries[index] ?? this.#delivery;
+      visit(sender, at, end);
       at = end;
     }
     this.forget(to);

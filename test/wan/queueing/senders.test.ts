@@ -190,16 +190,19 @@ describe.each(LINKS)("on a congested %s, order is kept", (kind) => {
     expect(numbersOf("own", box.drain())).toEqual(range(501));
   });
 
-  test("if an old connection has a late message for another receiver", () => {
-    const box = new Box(kind);
-    const old = box.client("mobile");
-    old.publish(500);
-    box.server.wait(200);
-    box.client("mobile").publish(5);
-    old.peer.send("PUB elsewhere 0", "");
-    box.server.wait(200);
-    box.drainInOrder();
-  });
+  test.each([0, 200])(
+    "if an old connection has a late message for another receiver after %d ms",
+    (millis) => {
+      const box = new Box(kind);
+      const old = box.client("mobile");
+      old.publish(500);
+      box.server.wait(millis);
+      box.client("mobile").publish(5);
+      old.peer.send("PUB elsewhere 0", "");
+      box.server.wait(200);
+      box.drainInOrder();
+    },
+  );
 });
 
 describe.each(["gateway", "route"] as const)("on a congested %s", (kind) => {
@@ -214,14 +217,34 @@ describe.each(["gateway", "route"] as const)("on a congested %s", (kind) => {
     expect(numbersOf("edge", box.drain())).toEqual(range(501));
   });
 
-  test("an edge server's messages do not overtake its earlier API call", () => {
+  test.each(["", "\r\nNats-Trace-Hop: 1"])(
+    "an edge server's messages follow its API call with %j",
+    (more) => {
+      // The sizes give different flows the next turn.
+      for (const count of [400, 410, 420, 430, 440, 450]) {
+        const { box, call } = withSystemConnection();
+        const [edge, noisy] = [box.edge("edge"), box.edge("noisy")];
+        edge.publish(1);
+        noisy.publish(count);
+        box.server.wait(200);
+        call("#edge 1#", more);
+        edge.peer.send("LMSG to.all 8", "#edge 2#");
+        expect(numbersOf("edge", box.drain())).toEqual(range(3));
+      }
+    },
+  );
+
+  test("an API call does not make the memory grow with the square of the senders", () => {
     const { box, call } = withSystemConnection();
-    const edge = box.edge("edge");
-    box.edge("noisy").publish(500);
-    box.server.wait(200);
-    call("#edge 0#");
-    edge.peer.send("LMSG to.all 8", "#edge 1#");
-    expect(numbersOf("edge", box.drain())).toEqual([0, 1]);
+    const crowd = Array.from({ length: 500 }, (_, i) => box.client(`c${i}`)).reverse();
+    const heldAfterRound = (): number => {
+      for (const each of crowd) each.publish(1);
+      box.server.wait(200);
+      return box.server.core.backlogBound.usedBytes;
+    };
+    const before = heldAfterRound();
+    call("");
+    expect(heldAfterRound()).toBeLessThan(3 * before);
   });
 
   /** An edge server in the box's JetStream domain makes ACC's API calls in the system account. */
@@ -349,6 +372,20 @@ describe("at max_backlog", () => {
     box.take(30_000);
     upload.peer.send("PUB to.all 10", "#upload 1#");
     expect([dropped(box), numbersOf("upload", box.drain())]).toEqual([2, []]);
+  });
+
+  test("a dedicated route has a share of its own beside its account's slow edge servers", () => {
+    const box = new Box("dedicated route", { backlogBytesMax: 8_000_000 });
+    for (let i = 0; i < 25; i++) {
+      const leaf = box.server.spoke(`slow-${i}`, ACC);
+      leaf.send("LS+ feed");
+      leaf.readableBytes = 0;
+    }
+    const [feed, other] = [box.client("feed"), box.client("other")];
+    feed.peer.link.canPause = other.peer.link.canPause = false;
+    for (let i = 0; i < 30; i++, box.server.wait(50)) feed.publish(10, "feed");
+    for (let i = 0; i < 30; i++, box.server.wait(50)) other.publish(50);
+    expect(numbersOf("other", box.drain())).toEqual(range(1_500));
   });
 
   test("the flows of one tenant's many connections cost another tenant no messages", () => {
