@@ -3,6 +3,7 @@
 
 import type { Millis } from "../../lib/clock.ts";
 import type { Bottleneck } from "../../wan/link-progress.ts";
+import { NEAR_MILLIS } from "../../wan/queueing/constants.ts";
 import type { TcpInfo } from "../linux/socket-options.ts";
 
 /** Counts are compared over periods of this length. The reported cause changes only when two successive
@@ -58,7 +59,9 @@ export class BottleneckFinder {
     // buffer only if the bytes in flight fill at least half of it.
     if (grown("bufferLimitedMillis") >= millis * LIMITED_SHARE && roundTripBytes >= info.bufferBytes / 2)
       return { cause: "send buffer", ...figures };
-    if (grown("windowLimitedMillis") >= millis * LIMITED_SHARE && roundTripBytes >= WINDOW_BYTES_MIN)
+    // A near server either reads slowly or keeps its window small on purpose. No setting would help.
+    const needsWindow = roundTripBytes >= WINDOW_BYTES_MIN && rttMillis > NEAR_MILLIS;
+    if (needsWindow && grown("windowLimitedMillis") >= millis * LIMITED_SHARE)
       return { cause: "receive window", ...figures };
     const isLossy = !usesBbr && bytesPerSecond > 0 && retransmitted >= RETRANSMITTED_SHARE;
     return isLossy ? { cause: "packet loss", ...figures } : null;

@@ -16,6 +16,7 @@ const CALLS = {
 type Option = readonly [number, number];
 
 const SO_SNDBUF: Option = [1, 7];
+const SO_RCVBUF: Option = [1, 8];
 const SO_MAX_PACING_RATE: Option = [1, 47];
 const TCP_INFO: Option = [6, 11];
 const TCP_CONGESTION: Option = [6, 13];
@@ -65,6 +66,12 @@ export class SocketOptions {
    *  urgent ones. */
   limitUnsent(fd: number, bytes: number): void {
     this.#setNumber(fd, TCP_NOTSENT_LOWAT, bytes);
+  }
+
+  /** Fixes the size of the receive buffer, which the kernel otherwise enlarges with the traffic. The kernel
+   *  doubles `bytes` to make room for its bookkeeping. */
+  limitReceived(fd: number, bytes: number): void {
+    this.#setNumber(fd, SO_RCVBUF, bytes);
   }
 
   /** Makes TCP pace its payload, with any congestion control and queueing discipline. A rate of 0 means no

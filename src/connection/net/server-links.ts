@@ -1,6 +1,7 @@
 // Tunes the sockets of connections to other servers, and checks their progress once a second.
 
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
+import { NEAR_BUFFER_BYTES, NEAR_MILLIS, UNSENT_BYTES_MAX } from "../../wan/queueing/constants.ts";
 import { UnsentLimit } from "../../wan/queueing/unsent-limit.ts";
 import type { Link } from "../link/link.ts";
 import type { Sockets } from "../link/sockets.ts";
@@ -37,7 +38,11 @@ export class ServerLinks {
     if (fd < 0) return;
     if (this.#options === undefined) this.#options = this.sockets.openOptions();
     if (this.#options === null) return;
-    if (session.egress.queue !== null) link.unsentLimit = new UnsentLimit(this.#options, fd, this.clock);
+    const isNearRoute = session.kind === Kind.Route && this.#options.tcpInfo(fd).rttMillis <= NEAR_MILLIS;
+    if (isNearRoute) this.#options.limitReceived(fd, NEAR_BUFFER_BYTES);
+    const unsentMax = isNearRoute ? NEAR_BUFFER_BYTES : UNSENT_BYTES_MAX;
+    if (session.egress.queue !== null)
+      link.unsentLimit = new UnsentLimit(this.#options, fd, this.clock, unsentMax);
     link.tcp = new TcpConnection(this.#options, fd, session, now);
   }
 

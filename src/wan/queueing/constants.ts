@@ -51,6 +51,12 @@ export const UNSENT_MILLIS = 20;
 export const UNSENT_BYTES_MIN = 12 * 1024;
 /** The largest limit on a socket's unsent bytes. It equals the kernel's default maximum for a send buffer. */
 export const UNSENT_BYTES_MAX = 4 * 1024 * 1024;
+/** A route whose round trip is at most NEAR_MILLIS keeps only NEAR_BUFFER_BYTES in each of its socket
+ *  buffers. The receiver needs a thousand times as long for a message with a thousand subscribers, so even a
+ *  buffer that a fast route usually empties in milliseconds can delay all accounts for seconds. The size is
+ *  the most that Linux allows by default, and is enough for 800 Mbit/s at that round trip. */
+export const NEAR_MILLIS: Millis = 2;
+export const NEAR_BUFFER_BYTES = 208 * 1024;
 /** When `max_rate` is divided, a connection is assumed to need this multiple of its recent rate. */
 export const RATE_HEADROOM = 1.5;
 /** A connection's recent rate is an average over about this time. */

@@ -24,6 +24,7 @@ export class UnsentLimit {
     private readonly limiter: UnsentLimiter,
     private readonly fd: number,
     private readonly clock: Clock,
+    private readonly bytesMax = UNSENT_BYTES_MAX,
   ) {
     limiter.limitUnsent(fd, UNSENT_BYTES_MIN);
   }
@@ -54,7 +55,7 @@ export class UnsentLimit {
     const millis = Math.max(this.clock.now() - this.#fullSince, MEASURED_MILLIS_MIN);
     this.#fullSince = NEVER;
     // At most double the limit in one step: after being idle, a link takes its first bytes unusually fast.
-    const wanted = Math.min((sent * UNSENT_MILLIS) / millis, this.#bytes * 2, UNSENT_BYTES_MAX);
+    const wanted = Math.min((sent * UNSENT_MILLIS) / millis, this.#bytes * 2, this.bytesMax);
     const bytes = Math.max(UNSENT_BYTES_MIN, Math.round(wanted));
     // Small changes are not worth a system call.
     if (bytes > this.#bytes / 2 && bytes < this.#bytes * 1.5) return;

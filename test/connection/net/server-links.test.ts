@@ -29,7 +29,8 @@ function linksWith(algorithm: string, isLongDistance = true) {
   const rates: number[] = [];
   const algorithms = new Map<number, string>();
   const options = {
-    limitUnsent() {},
+    limitUnsent: mock(),
+    limitReceived: mock(),
     limitRate: (_fd: number, rate: number) => rates.push(rate) > 0,
     setCongestionControl(fd: number, name: string) {
       algorithms.set(fd, name === "bbr" ? algorithm : name);
@@ -238,4 +239,22 @@ test("max_rate is refused where it cannot work", () => {
   const { configuration } = read("nats://hub:7422");
   requireRatesPossible(configuration, "linux");
   expect(() => requireRatesPossible(configuration, "darwin")).toThrow("link.max_rate needs Linux");
+});
+
+test.each([
+  ["a near route", Kind.Route, 0.5, true],
+  ["a distant route", Kind.Route, 30, false],
+  ["a near gateway", Kind.GatewayOutbound, 0.5, false],
+])("the socket buffers of %s follow its kind and its round trip", (_, kind, rttMillis, isSmall) => {
+  const { links, options, state, egress } = linksWith("bbr");
+  state.rttMillis = rttMillis;
+  const socket = { fd: 20, write: () => 0, end() {}, terminate() {} };
+  const link = new Link({ now: () => 0 } as Clock, socket);
+  links.add(link, { kind, egress, progress: new LinkProgress() } as unknown as Session);
+  for (let round = 0; round < 20; round++) {
+    link.unsentLimit!.wrote(0, 1);
+    link.unsentLimit!.drained();
+  }
+  expect(options.limitReceived.mock.calls).toEqual(isSmall ? [[20, 212_992]] : []);
+  expect(options.limitUnsent.mock.lastCall![1] <= 212_992).toBe(isSmall);
 });
