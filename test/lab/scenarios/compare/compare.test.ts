@@ -20,6 +20,7 @@ import {
   READER_KINDS,
   SENDER_KINDS,
   SERVER_FAULTS,
+  siteOf,
 } from "./plan.ts";
 import { TRADE_OFFS, tradeOffsFor } from "./trade-offs.ts";
 import { compareAll, type Observations, requireEvidence, type TrackedMessage } from "./verdict.ts";
@@ -61,6 +62,23 @@ describe("a plan", () => {
       expect(offeredBy(applications.filter(({ flood }) => !flood))).toBeLessThan(0.85 * linkBytesPerSecond);
     }
   });
+});
+
+test("a plan for a cluster of boxes congests the route, and has its streams at the edge servers", () => {
+  const plans = Array.from({ length: 300 }, (_, seed) => planFor(seed, "boxes"));
+  for (const { applications, linkBytesPerSecond } of plans) {
+    expect(offeredBy(applications)).toBeGreaterThan(linkBytesPerSecond);
+    for (const each of applications) {
+      expect([each.from, ...each.to].map(siteOf).sort()).toEqual(["east", "west"]);
+      if (isReader(each)) expect(each.from).not.toBe(siteOf(each.from));
+    }
+  }
+  const beside = plans.flatMap(({ applications }) =>
+    applications.filter(
+      ({ flood, account }) => flood === undefined && account === applications.at(-1)!.account,
+    ),
+  );
+  expect(beside.length).toBeGreaterThan(3 * plans.length);
 });
 
 describe.each(["box", "sidecars", "pairs"] as const)("a plan for the deployment %s", (deployment) => {
@@ -304,7 +322,7 @@ describe("the verdict", () => {
 describe("the trade-offs", () => {
   test.each([
     ["docs/explanation/tunnel-differences.md", ["tunnels"]],
-    ["docs/explanation/sidecar-differences.md", ["box", "sidecars", "pairs"]],
+    ["docs/explanation/sidecar-differences.md", ["box", "boxes", "sidecars", "pairs"]],
   ])("are those that %s describes", (file, described: readonly string[]) => {
     const page = readFileSync(join(REPO_ROOT, file), "utf8");
     const section = page.split(/^## /m).find((text) => text.startsWith("Deliberate trade-offs"))!;

@@ -7,6 +7,7 @@ import {
   BYTES_PER_MEGABIT,
   type ComparisonPlan,
   type DeploymentName,
+  EDGE_OF,
   isNetworkFault,
   isPause,
   isReader,
@@ -65,7 +66,8 @@ class Choices {
 /** The same seed always gives the same plan. `stretch` multiplies the length of each fault. */
 export function planFor(seed: number, deployment: DeploymentName, stretch = 1): ComparisonPlan {
   const choose = new Choices(seed);
-  const plan = deployment === "tunnels" ? tunnelPlan(choose) : routerPlan(choose, deployment);
+  const draw = deployment === "tunnels" ? tunnelPlan : deployment === "boxes" ? boxClusterPlan : routerPlan;
+  const plan = draw(choose, deployment);
   const faults = plan.faults.map((fault) => ({ ...fault, seconds: fault.seconds * stretch }));
   return { ...plan, seed, deployment, faults };
 }
@@ -156,6 +158,46 @@ function routerPlan(choose: Choices, deployment: DeploymentName): DrawnPlan {
     applications,
     faults: drawFaults().map((fault) => aimedAtRouter(choose, fault, deployment, regions)),
     seconds: heavy?.seconds ?? seconds,
+  };
+}
+
+/** One or two floods congest the route. Most applications share the floods' account, and each end of an
+ *  application is either a client of a box or behind its edge server. */
+function boxClusterPlan(choose: Choices): DrawnPlan {
+  const linkBytesPerSecond = choose.one(LINK_MEGABITS) * BYTES_PER_MEGABIT;
+  const floods = times(choose.between(1, 2), () => ({
+    ...flood(choose, linkBytesPerSecond),
+    account: "SHOP",
+  }));
+  const live = liveApplications(choose, ["east", "west"], choose.one([0.1, 0.2, 0.4]) * linkBytesPerSecond);
+  const placed = [...live, ...floods].map((each) => {
+    // A box has no JetStream.
+    const place = (region: string, stores: boolean) =>
+      stores || choose.percent(50) ? EDGE_OF[region]! : region;
+    return {
+      ...each,
+      account: choose.percent(60) ? "SHOP" : each.account,
+      from: place(each.from, isReader(each)),
+      to: [place(each.to[0]!, each.kind === "mirror" || each.kind === "stream publisher")],
+    };
+  });
+  const applications = named(placed);
+  const regions = Object.fromEntries(
+    Object.entries(EDGE_OF).flatMap((pair) => pair.map((name) => [name, 1])),
+  );
+  return {
+    regions,
+    withoutTunnel: [],
+    hasTls: choose.percent(80),
+    hasShortPings: false,
+    maxBacklog: null,
+    linkBytesPerSecond,
+    roundTripMillis: choose.one(ROUND_TRIP_MILLIS),
+    applications,
+    faults: (choose.percent(50) ? faultsFor(choose, applications) : []).map((fault) =>
+      aimedAtRouter(choose, fault, "boxes", regions),
+    ),
+    seconds: choose.between(18, 26),
   };
 }
 

@@ -2,7 +2,7 @@
 
 import { sum } from "../../traffic/delivery.ts";
 
-export const DEPLOYMENTS = ["tunnels", "box", "sidecars", "pairs"] as const;
+export const DEPLOYMENTS = ["tunnels", "box", "boxes", "sidecars", "pairs"] as const;
 export const TENANTS = ["SHOP", "PAY"] as const;
 export const READER_KINDS = ["push consumer", "pull consumer", "ordered consumer", "mirror"] as const;
 export const SENDER_KINDS = ["publisher", "requests", "queue group", "stream publisher"] as const;
@@ -88,9 +88,11 @@ export function serverNamesOf(regions: ComparisonPlan["regions"]): string[] {
   return Object.entries(regions).flatMap(([name, count]) => times(count, (index) => `${name}-${index + 1}`));
 }
 
-/** The region south is in the same network as east, so that a flood can reach it at no cost for the test. */
+/** For a region, the one in the same network, which a flood can reach at no cost for the test. */
+export const EDGE_OF: Readonly<Record<string, string>> = { east: "south", west: "coast" };
+
 export function siteOf(region: string): string {
-  return region === "south" ? "east" : region;
+  return Object.keys(EDGE_OF).find((site) => EDGE_OF[site] === region) ?? region;
 }
 
 /** A box or sidecar in east has a fast uplink, so that one destination can be congested while others are

@@ -8,6 +8,7 @@ import { monitor } from "../../monitoring/endpoints.ts";
 import { until } from "../../wait.ts";
 import { type Site, Wan } from "../../wan/wan.ts";
 import { BoxDeployment } from "./deployments/box.ts";
+import { BoxClusterDeployment } from "./deployments/boxes.ts";
 import { type Deployment, type Setting, STEP_MILLIS, settleAll } from "./deployments/deployment.ts";
 import { SidecarDeployment } from "./deployments/sidecars.ts";
 import { TunnelDeployment } from "./deployments/tunnels.ts";
@@ -24,6 +25,7 @@ const ROUTER_BUFFER_MILLIS = 100;
 const DEPLOYMENT_CLASSES: Record<DeploymentName, new (setting: Setting) => Deployment> = {
   tunnels: TunnelDeployment,
   box: BoxDeployment,
+  boxes: BoxClusterDeployment,
   sidecars: SidecarDeployment,
   pairs: SidecarDeployment,
 };

@@ -57,7 +57,8 @@ const WHOLE_RUN: Period = { from: Number.NEGATIVE_INFINITY, to: Number.POSITIVE_
 export const TRADE_OFFS: readonly TradeOff[] = [
   {
     name: "Own backlog",
-    deployments: DEPLOYMENTS,
+    // The plans for a cluster of boxes are there to show that one sender's flood spares the others.
+    deployments: DEPLOYMENTS.filter((name) => name !== "boxes"),
     periods(difference, plan, observed) {
       const { application, measure } = difference;
       const flood = plan.applications[floodIndexOf(plan)];
