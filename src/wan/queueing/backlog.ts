@@ -214,8 +214,11 @@ export class Backlog {
   /** Forgets an empty flow, unless the scheduler still lists it among the live or the catch-up flows. */
   forget(flow: Flow): void {
     if (this.shares.live.flows.has(flow) || this.shares.catchUp.flows.has(flow)) return;
-    if (flow.sender !== null) this.senders!.forget(flow);
-    else if (this.#flows.get(flow.key) === flow) {
+    if (flow.sender !== null) {
+      this.senders!.forget(flow);
+      // A traced call waits in another account, so `clients` may never get a turn in which to notice this.
+      this.clients.unfollow(flow);
+    } else if (this.#flows.get(flow.key) === flow) {
       this.#flows.delete(flow.key);
       this.tables.bytes -= TABLE_BYTES.flow;
       flow.forgetLeaders();
@@ -350,7 +353,7 @@ export class Flow extends WaitingMessages {
     const own = this.oldestNumber;
     let oldest: Flow = this;
     for (const [leader, { first, last }] of this.#leaders) {
-      if (leader.oldestNumber > last) this.#unfollow(leader);
+      if (leader.oldestNumber > last) this.unfollow(leader);
       else if (own >= first && leader.oldestNumber < oldest.oldestNumber) oldest = leader;
       if (oldest !== this && oldest.sender !== null) break;
     }
@@ -367,18 +370,17 @@ export class Flow extends WaitingMessages {
 
   /** Must be called when the flow is discarded, to release its bookkeeping memory. */
   forgetLeaders(): void {
-    for (const leader of this.#leaders?.keys() ?? []) this.#unfollow(leader);
+    for (const leader of this.#leaders?.keys() ?? []) this.unfollow(leader);
   }
 
   /** Stops following the flows whose oldest message arrived before `time`. */
   forgetLeadersOlderThan(time: Millis): void {
     for (const leader of this.#leaders?.keys() ?? [])
-      if (leader.isEmpty || (leader.inFlight?.since ?? leader.nextSince) < time) this.#unfollow(leader);
+      if (leader.isEmpty || (leader.inFlight?.since ?? leader.nextSince) < time) this.unfollow(leader);
   }
 
-  #unfollow(leader: Flow): void {
-    this.#leaders!.delete(leader);
-    this.backlog.tables.bytes -= TABLE_BYTES.entry;
+  unfollow(leader: Flow): void {
+    if (this.#leaders?.delete(leader)) this.backlog.tables.bytes -= TABLE_BYTES.entry;
   }
 
   /** Whether more than `bytesMax` is queued in this flow and in all flows that it waits for, directly or

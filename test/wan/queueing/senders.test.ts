@@ -247,6 +247,22 @@ describe.each(["gateway", "route"] as const)("on a congested %s", (kind) => {
     expect(heldAfterRound()).toBeLessThan(3 * before);
   });
 
+  test("traced API calls do not keep the flows of senders whose messages have left", () => {
+    const { box, call } = withSystemConnection();
+    const crowd = Array.from({ length: 50 }, (_, i) => box.client(`c${i}`));
+    box.client("other", ACC2).publish(1_000);
+    box.server.wait(200);
+    const { tables } = box.link.session.egress.queue!.lastFlow!.backlog;
+    const sizes = range(20).map((round) => {
+      for (const { peer } of crowd) peer.send("PUB to.all 0", "");
+      call("", "\r\nNats-Trace-Hop: 1");
+      crowd[round]!.publish(10);
+      box.take(round === 0 ? 100_000 : 30_000);
+      return tables.bytes;
+    });
+    expect(sizes.at(-1)).toBeLessThan(2 * sizes[2]!);
+  });
+
   /** An edge server in the box's JetStream domain makes ACC's API calls in the system account. */
   function withSystemConnection() {
     const names = { serverId: "NBOX", serverName: "box", version: "2.15.2", cluster: "A" };
