@@ -19,8 +19,8 @@ export class SenderFlows {
   /** The flow of all senders that find no room for one of their own. */
   readonly shared: Flow;
   readonly #entries = new Map<FlowSender, Entry>();
-  /** The sender of the last message in `shared`, whose earlier connections that flow already waits for. */
-  #lastSharing: FlowSender | null = null;
+  /** The senders that have used `shared`, whose earlier connections that flow already waits for. */
+  readonly #sharing = new WeakSet<FlowSender>();
   /** No flow with messages has an earlier `delivery`. A sender that began before it needs no search. */
   #leastDelivery = Number.POSITIVE_INFINITY;
 
@@ -58,8 +58,8 @@ export class SenderFlows {
   }
 
   #share(sender: FlowSender, number: number): Flow {
-    if (sender === this.#lastSharing && !this.shared.isEmpty) return this.shared;
-    this.#lastSharing = sender;
+    if (this.#sharing.has(sender)) return this.shared;
+    this.#sharing.add(sender);
     if (!sender.beganAfter(this.#leastDelivery)) return this.shared;
     for (const { flow, delivery } of this.#entries.values())
       if (sender.mayContinue(flow.sender!, delivery)) this.shared.follow(flow, flow.lastNumber, number);

@@ -1,11 +1,12 @@
 // On a congested gateway, route or leaf node connection, each client and edge server of a box has a flow of
 // its own, and each account a share. Every publisher's messages stay in order.
 
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import fc from "fast-check";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { Count } from "../../../src/lib/counters.ts";
 import { problemsOf } from "../../../src/monitoring/status/problems/problems.ts";
+import { Flow } from "../../../src/wan/queueing/backlog.ts";
 import { SENDERS_MAX } from "../../../src/wan/queueing/constants.ts";
 import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import type { Peer } from "../../support/peer.ts";
@@ -359,6 +360,20 @@ test("senders that find the table full share a flow, and nothing is reordered or
     if (round === 0) expect(box.link.session.egress.queue!.lastFlow!.sender).toBeNull();
     box.take(1_000_000);
   }
+  box.drainInOrder();
+});
+
+test("senders that take turns in the shared flow search for their earlier connections only once", () => {
+  const box = new Box("gateway", { backlogBytesMax: 8_000_000 });
+  const crowd = Array.from({ length: 200 }, (_, i) => box.client(`c${i}`));
+  for (const each of crowd) each.publish(1);
+  box.server.wait(200);
+  for (const each of crowd) each.publish(1);
+  const late = [box.client("late-1"), box.client("late-2")];
+  using follow = spyOn(Flow.prototype, "follow");
+  for (let round = 0; round < 50; round++) for (const each of late) each.publish(1);
+  expect(box.link.session.egress.queue!.lastFlow!.sender).toBeNull();
+  expect(follow.mock.calls.length).toBeLessThan(4 * crowd.length);
   box.drainInOrder();
 });
 
