@@ -88,6 +88,8 @@ export class Backlog {
   readonly metaLog = new Flow(this, 0);
   /** The sequence number of the last call that orderWithSenders() has recorded. */
   #lastCall = 0;
+  /** The senders' flows that have had a message since that call. `clients` already follows the others. */
+  readonly #newSinceCall = new Set<Flow>();
   /** All other flows, by key. */
   readonly #flows = new Map<number, Flow>();
   /** The flow and sequence number of the last message to each subject, by subject hash. A consumer's
@@ -161,6 +163,7 @@ export class Backlog {
     if (sender === null) return this.clients;
     this.senders ??= this.#newSenders();
     const flow = this.senders.flowFor(sender, number);
+    if (flow.lastNumber <= this.#lastCall) this.#newSinceCall.add(flow);
     const lastAnonymous = Math.max(lastResorted, this.#lastCall);
     if (flow.lastNumber < lastAnonymous) flow.followAnonymous(number, lastAnonymous);
     return flow;
@@ -175,7 +178,8 @@ export class Backlog {
   orderWithSenders(number: number): void {
     this.#lastCall = number;
     if (this.senders === null) return;
-    for (const flow of this.senders.all) this.clients.follow(flow, flow.lastNumber, number);
+    for (const flow of this.#newSinceCall) this.clients.follow(flow, flow.lastNumber, number);
+    this.#newSinceCall.clear();
     this.lastPublished = this.lastAcknowledged = number;
   }
 
@@ -216,6 +220,7 @@ export class Backlog {
     if (this.shares.live.flows.has(flow) || this.shares.catchUp.flows.has(flow)) return;
     if (flow.sender !== null) {
       this.senders!.forget(flow);
+      this.#newSinceCall.delete(flow);
       // A traced call waits in another account, so `clients` may never get a turn in which to notice this.
       this.clients.unfollow(flow);
     } else if (this.#flows.get(flow.key) === flow) {
@@ -286,6 +291,8 @@ export class Flow extends WaitingMessages {
   /** The flows that this flow must not overtake. For each, our messages with a sequence number of `first` or
    *  higher wait until that flow has sent its older messages up to number `last`. */
   #leaders: Map<Flow, { readonly first: number; readonly last: number }> | null = null;
+  /** The leaders that do not belong to senders. Only the clients' flow lists them, for followAnonymous(). */
+  #anonymousLeaders: Set<Flow> | null = null;
 
   constructor(
     readonly backlog: Backlog,
@@ -323,6 +330,10 @@ export class Flow extends WaitingMessages {
     this.#leaders ??= new Map();
     const known = this.#leaders.get(leader);
     if (known === undefined) this.backlog.tables.bytes += TABLE_BYTES.entry;
+    if (this === this.backlog.clients && !leader.isOfSenders) {
+      this.#anonymousLeaders ??= new Set();
+      this.#anonymousLeaders.add(leader);
+    }
     if (known === undefined || leader.oldestNumber > known.last) this.#leaders.set(leader, { first, last });
     else if (first < known.first || last > known.last)
       this.#leaders.set(leader, { first: Math.min(first, known.first), last: Math.max(last, known.last) });
@@ -340,8 +351,8 @@ export class Flow extends WaitingMessages {
   followAnonymous(first: number, upTo: number): void {
     const { clients } = this.backlog;
     this.follow(clients, Math.min(clients.lastNumber, upTo), first);
-    for (const [leader, { last }] of clients.#leaders ?? [])
-      if (!leader.isOfSenders) this.follow(leader, Math.min(last, upTo), first);
+    for (const leader of clients.#anonymousLeaders ?? [])
+      this.follow(leader, Math.min(clients.#leaders!.get(leader)!.last, upTo), first);
   }
 
   /** The flow that must send before this one, or null if there is none. Of several such flows, it is the one
@@ -380,6 +391,7 @@ export class Flow extends WaitingMessages {
   }
 
   unfollow(leader: Flow): void {
+    this.#anonymousLeaders?.delete(leader);
     if (this.#leaders?.delete(leader)) this.backlog.tables.bytes -= TABLE_BYTES.entry;
   }
 

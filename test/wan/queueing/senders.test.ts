@@ -1,7 +1,7 @@
 // On a congested gateway, route or leaf node connection, each client and edge server of a box has a flow of
 // its own, and each account a share. Every publisher's messages stay in order.
 
-import { describe, expect, spyOn, test } from "bun:test";
+import { describe, expect, mock, spyOn, test } from "bun:test";
 import fc from "fast-check";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { Count } from "../../../src/lib/counters.ts";
@@ -246,6 +246,29 @@ describe.each(["gateway", "route"] as const)("on a congested %s", (kind) => {
     const before = heldAfterRound();
     call("");
     expect(heldAfterRound()).toBeLessThan(3 * before);
+  });
+
+  test("an API call visits only the senders that have published since the last one", () => {
+    const { box, call } = withSystemConnection();
+    const crowd = Array.from({ length: 200 }, (_, i) => box.client(`c${i}`));
+    for (const each of crowd) each.publish(1);
+    box.server.wait(200);
+    using follow = spyOn(Flow.prototype, "follow");
+    for (let round = 0; round < 50; round++) call("");
+    expect(follow.mock.calls.length).toBeLessThan(2 * crowd.length);
+  });
+
+  test("a sender's message after an API call does not visit all other senders", () => {
+    const { box, call } = withSystemConnection();
+    const crowd = Array.from({ length: 200 }, (_, i) => box.client(`c${i}`));
+    for (const each of crowd) each.publish(1);
+    box.server.wait(200);
+    const { senders } = box.link.session.egress.queue!.lastFlow!.backlog;
+    call("");
+    const get = mock(() => true);
+    for (const flow of senders!.all) Object.defineProperty(flow, "isOfSenders", { get });
+    for (const each of crowd) each.publish(1);
+    expect(get.mock.calls.length).toBeLessThan(4 * crowd.length);
   });
 
   test("traced API calls do not keep the flows of senders whose messages have left", () => {
