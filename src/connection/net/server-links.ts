@@ -38,7 +38,7 @@ export class ServerLinks {
     if (fd < 0) return;
     if (this.#options === undefined) this.#options = this.sockets.openOptions();
     if (this.#options === null) return;
-    const isNearRoute = session.kind === Kind.Route && this.#options.tcpInfo(fd).rttMillis <= NEAR_MILLIS;
+    const isNearRoute = session.kind === Kind.Route && isNear(this.#options.tcpInfo(fd).rttMillis);
     if (isNearRoute) this.#options.limitReceived(fd, NEAR_BUFFER_BYTES);
     const unsentMax = isNearRoute ? NEAR_BUFFER_BYTES : UNSENT_BYTES_MAX;
     if (session.egress.queue !== null)
@@ -76,6 +76,11 @@ export class ServerLinks {
       if (tcpOf(link)?.wantsBbr) this.#logAlgorithm(link.session);
     }
   }
+}
+
+/** A round trip of 0 means that the system does not report it. */
+function isNear(rttMillis: Millis): boolean {
+  return rttMillis > 0 && rttMillis <= NEAR_MILLIS;
 }
 
 /** Returns the TCP connection that currently carries the link, or null if there is none. */

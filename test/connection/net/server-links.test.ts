@@ -244,6 +244,7 @@ test("max_rate is refused where it cannot work", () => {
 test.each([
   ["a near route", Kind.Route, 0.5, true],
   ["a distant route", Kind.Route, 30, false],
+  ["a route whose round trip the system does not report", Kind.Route, 0, false],
   ["a near gateway", Kind.GatewayOutbound, 0.5, false],
 ])("the socket buffers of %s follow its kind and its round trip", (_, kind, rttMillis, isSmall) => {
   const { links, options, state, egress } = linksWith("bbr");
