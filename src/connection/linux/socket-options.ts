@@ -18,6 +18,7 @@ type Option = readonly [number, number];
 const SO_SNDBUF: Option = [1, 7];
 const SO_RCVBUF: Option = [1, 8];
 const SO_MAX_PACING_RATE: Option = [1, 47];
+const TCP_WINDOW_CLAMP: Option = [6, 10];
 const TCP_INFO: Option = [6, 11];
 const TCP_CONGESTION: Option = [6, 13];
 const TCP_NOTSENT_LOWAT: Option = [6, 25];
@@ -72,6 +73,9 @@ export class SocketOptions {
    *  doubles `bytes` to make room for its bookkeeping. */
   limitReceived(fd: number, bytes: number): void {
     this.#setNumber(fd, SO_RCVBUF, bytes);
+    // Older kernels raise the limit of the window only when they enlarge the buffer themselves, so an open
+    // connection would keep its initial 64 KiB.
+    this.#setNumber(fd, TCP_WINDOW_CLAMP, bytes);
   }
 
   /** Makes TCP pace its payload, with any congestion control and queueing discipline. A rate of 0 means no
