@@ -308,7 +308,8 @@ describeInBrowser("the page", () => {
       expect([tab, await tooWide(page)]).toEqual([tab, []]);
     }
     await page.goto(`${base}#/clients`);
-    for (const name of names) await page.getByText(name).first().waitFor();
+    // Monitoring shortens a long name.
+    for (const name of names) await page.getByText(name.slice(0, 100)).first().waitFor();
     await page.goto(`${base}#/links/gateway%3AEAST`);
     await page.getByText("<svg/onload=globalThis.pwned=1>").first().waitFor();
     expect(await page.evaluate("globalThis.pwned ?? null")).toBeNull();
