@@ -10,6 +10,7 @@ import { isthmus, natsServer, whyNoNats } from "./lib/systems.ts";
 import { run as logins } from "./logins/logins.ts";
 import { run as network } from "./network/network.ts";
 import { run as scale } from "./scale/scale.ts";
+import { run as shares } from "./shares/shares.ts";
 import { run as sidecar } from "./sidecar/sidecar.ts";
 import { run as throughput } from "./throughput/throughput.ts";
 import { run as transition } from "./transition/transition.ts";
@@ -22,6 +23,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   box: [box, "a gateway box with edge servers, clients and TLS, alone and in a cluster of three"],
   sidecar: [sidecar, "the whole path between two clusters, as it is deployed"],
   tunnel: [tunnel, "a super-cluster with and without tunnels: congested link, outages, cost; needs root"],
+  shares: [shares, "a noisy tenant on a route, a noisy edge server, and an edge server on a thin link"],
   throughput: [throughput, "tunnels on a fast link, beside gateways, leaf nodes and a relay; needs root"],
   forward: [forward, "one hop between a gateway and clients or leaf nodes"],
   logins: [logins, "a stranger's TLS handshakes, a storm of edge servers, and a route that reconnects"],
@@ -30,8 +32,8 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   scale: [scale, "each process's share of the work with 1, 2 and 4 pairs of sidecars"],
 };
 
-/** The suites of the default run, in its order. Each answers one question. */
-export const DEFAULT_SUITES = ["box", "transition", "sidecar", "tunnel"];
+/** The suites of the default run, in its order. The last two answer one question together. */
+export const DEFAULT_SUITES = ["box", "transition", "sidecar", "tunnel", "shares"];
 
 /** The suites that can measure Isthmus without a nats-server. */
 const STANDALONE_SUITES = ["transition", "forward"];

@@ -23,6 +23,7 @@ import { testUnless } from "../../lab/skip.ts";
 import { REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 import { World } from "../../lab/topology/world.ts";
 import { rejectionOf, until } from "../../lab/wait.ts";
+import { whyNoWan } from "../../lab/wan/wan.ts";
 
 const missing = whyMissing("2.15") ?? whyNoCertificates();
 
@@ -50,7 +51,8 @@ testUnless(
       ["What does a box carry?", 11],
       ["How fast are mode transitions?", 5],
       ["What do sidecars cost?", 9],
-      ["What happens on a congested link?", 5],
+      // The thin link needs a packet network.
+      ["What happens on a congested link?", whyNoWan() === undefined ? 9 : 6],
     ]);
     // On a busy machine, no rate of a sweep may hold.
     const rows = answers.flatMap((answer) => answer.rows).filter(({ isInconclusive }) => !isInconclusive);

@@ -17,6 +17,8 @@ export interface ClusterSpec {
   readonly name: string;
   /** What each server is; a list gives their number too. */
   readonly kind: Kind | readonly Kind[];
+  /** Starts each server in place of the usual program for its kind. */
+  readonly command?: readonly string[];
   /** Number of servers of one kind, connected by routes. They are named `<cluster>1`, `<cluster>2`, … */
   readonly servers?: 1 | 2 | 3;
   /** A single server is named so too. Otherwise it has the name of its cluster. */

@@ -70,7 +70,8 @@ export class World {
       const members = this.wiring.site(spec.name).ports.map((ports, i) => {
         const name = kinds.length > 1 || spec.numbered ? `${spec.name}${i + 1}` : spec.name;
         const member = this.#memberOf(name, kinds[i]!, this.wiring.configOf(spec.name, i, name), ports);
-        if (spec.site !== undefined) member.command = [...spec.site.enter, ...commandFor(member.kind)];
+        if (spec.site !== undefined || spec.command !== undefined)
+          member.command = [...(spec.site?.enter ?? []), ...(spec.command ?? commandFor(member.kind))];
         return member;
       });
       this.#clusters.set(spec.name, members);
