@@ -339,6 +339,10 @@ describe("the trade-offs", () => {
     expect([p99("box", "north"), p99("pairs", "north")]).toEqual(["p99 delay", "p99 delay"]);
   });
 
+  test("let a client's flood delay no other client of a cluster of boxes", () => {
+    expect(worse(usual, held(10, 30), { deployment: "boxes", floodIn: "SHOP" })[1]).toBe("p99 delay");
+  });
+
   test.each([
     ["pairs", 10],
     ["sidecars", 30],

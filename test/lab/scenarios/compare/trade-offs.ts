@@ -14,7 +14,9 @@ import {
   isPause,
   isReader,
   offeredBy,
+  type PlannedApplication,
   type PlannedFault,
+  siteOf,
 } from "./plan.ts";
 import {
   type Comparison,
@@ -57,9 +59,9 @@ const WHOLE_RUN: Period = { from: Number.NEGATIVE_INFINITY, to: Number.POSITIVE_
 export const TRADE_OFFS: readonly TradeOff[] = [
   {
     name: "Own backlog",
-    // The plans for a cluster of boxes are there to show that one sender's flood spares the others.
-    deployments: DEPLOYMENTS.filter((name) => name !== "boxes"),
+    deployments: DEPLOYMENTS,
     periods(difference, plan, observed) {
+      if (plan.deployment === "boxes") return behindOwnSender(difference, plan, observed);
       const { application, measure } = difference;
       const flood = plan.applications[floodIndexOf(plan)];
       const isShed = measure === "lost" && plan.maxBacklog !== null && !isReader(application);
@@ -253,9 +255,28 @@ function behindFlood(difference: Comparison, plan: ComparisonPlan, observed: Obs
     plan.deployment === "tunnels" ? source === flood.from : destination === flood.to[0];
   if (!to.some((region) => isCongested(from, region) || (!isOneWay(difference) && isCongested(region, from))))
     return [];
+  return [periodOfFlood(index, plan, observed)];
+}
+
+/** In a cluster of boxes, a flood may delay only itself, and what its edge server sends in its account. */
+function behindOwnSender(difference: Comparison, plan: ComparisonPlan, observed: Observations): Period[] {
+  const { application } = difference;
+  const sources = isOneWay(difference) ? [application.from] : [application.from, ...application.to];
+  const isOwn = (flood: PlannedApplication): boolean =>
+    flood === application ||
+    (flood.account === application.account &&
+      flood.from !== siteOf(flood.from) &&
+      sources.includes(flood.from));
+  if (!isWaiting(difference)) return [];
+  return plan.applications.flatMap((each, index) =>
+    each.flood !== undefined && isOwn(each) ? periodOfFlood(index, plan, observed) : [],
+  );
+}
+
+function periodOfFlood(index: number, plan: ComparisonPlan, observed: Observations): Period {
   const messages = observed.isthmus[index]!;
   const lastAt = messages.findLast(({ copies }) => copies > 0)?.arrivedAt ?? 0;
-  return [withDraining({ from: messages[0]!.sentAt, to: lastAt }, plan)];
+  return withDraining({ from: messages[0]!.sentAt, to: lastAt }, plan);
 }
 
 /** The periods of the chosen faults in the application's regions, each until its queue has drained. */
