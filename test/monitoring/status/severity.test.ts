@@ -10,8 +10,10 @@ function severitiesOf(kind: string, code = "", isAtStandby = false) {
   );
 }
 
-test("equal JetStream domains are a problem only once two checks have found them", () => {
-  expect(severitiesOf("equal JetStream domains")).toEqual(["notice", "warning"]);
+test("equal JetStream domains are a problem only once they have outlasted an upgrade's failovers", () => {
+  expect(severitiesOf("equal JetStream domains")).toEqual(["notice", "notice"]);
+  const lasting = { isAtStandby: false, isAboutActive: false, lastedMillis: 15_000 };
+  expect(severityOf("equal JetStream domains", lasting)).toBe("warning");
 });
 
 test("a region is down at once after a failure, and during the first dial only if that lasts", () => {

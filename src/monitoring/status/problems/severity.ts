@@ -67,6 +67,10 @@ export const ROLLOUT_MILLIS: Millis = 120_000;
  *  minute, and those of a pair within two. Both times leave room for the servers to connect and compare. */
 const SETTINGS_MILLIS = { cluster: 40_000, pair: 100_000 } as const;
 
+/** During its failovers, a region may advertise our own interest back to us, which looks like equal JetStream
+ *  domains. Successive checks can each meet one of an upgrade's failovers. */
+const ECHO_MILLIS: Millis = 15_000;
+
 /** A restart does not cause these codes. They mean that the path is broken, perhaps for the new active server
  *  too, which needs a while to notice. */
 const BROKEN_PATH = /Write Deadline|Stale Connection|TLS Handshake Failure/;
@@ -94,9 +98,7 @@ export function severityOf(kind: string, circumstances: Circumstances): ProblemS
   // stop, the standby has already taken over, but the report that says so may arrive a second later.
   const isActiveLost = kind === "server down" && isAboutActive && lastedMillis !== null;
   if (!isAtStandby && (STOPPING_KINDS.has(kind) || isActiveLost)) return "critical";
-  // During a failover, a region may briefly advertise our own interest back to us. That looks like equal
-  // domains, so this problem is only a notice until a second check has found it.
-  if (kind === "equal JetStream domains" && lastedMillis === null) return "notice";
+  if (kind === "equal JetStream domains" && (lastedMillis ?? 0) < ECHO_MILLIS) return "notice";
   if (kind === "settings differ")
     return (lastedMillis ?? 0) < SETTINGS_MILLIS[isOfPair ? "pair" : "cluster"] ? "notice" : "warning";
   const isStarting = isAtStandby && STARTUP_KINDS.has(kind) && !BROKEN_PATH.test(code);
