@@ -170,15 +170,20 @@ export class BacklogBound {
   /** Drops messages from the holder's largest queue while `isDue`, and returns whether it has dropped any. A
    *  queue that pauses a source is spared, because the source would go on after the gap, and an upload would
    *  be stored without its middle. That holds only while `needy` has a fair amount of room, so that slow
-   *  receivers cannot take all of it. */
+   *  receivers cannot take all of it, and while several links do not keep from another holder what a single
+   *  one would leave to it. */
   #shorten(
-    { queues }: Holder,
+    holder: Holder,
     needy: Holder | BoundQueue,
     now: Millis,
     isDue: (largest: BoundQueue) => boolean,
   ): boolean {
+    const { queues } = holder;
     const largest = queues.largest(now);
-    if (largest.pausePolicy.isPausing && needy.heldBytes > this.bytesMax * SMALL_FRACTION) return false;
+    const hasRoom = needy.heldBytes > this.bytesMax * SMALL_FRACTION;
+    const oneLinkBytes = (this.bytesMax * FREE_MULTIPLE) / (FREE_MULTIPLE + 1);
+    const isGreedy = "queues" in needy && queues.size > 1 && holder.heldBytes > oneLinkBytes;
+    if (largest.pausePolicy.isPausing && hasRoom && !isGreedy) return false;
     const { heldBytes } = largest;
     const isNeeded = (): boolean => largest.holder !== null && isDue(largest);
     while (isNeeded() && largest.shorten(isNeeded));

@@ -367,6 +367,7 @@ test("a paused upload loses nothing to make room for another account's flood", (
   expect(drain(LIMIT)).toEqual(range(sent));
 });
 
+// The other account needs an eighth of max_backlog, which it would also find beside a single upload.
 test("paused uploads to several slow leaf nodes cannot take all room from another account's link", () => {
   const { server, us, client, drain } = congestedLink([], { leaf: {} });
   const uploaders = range(3).map((at) => {
@@ -381,9 +382,9 @@ test("paused uploads to several slow leaf nodes cannot take all room from anothe
   local.send("SUB feed 1");
   for (let seconds = 0; seconds < 4; seconds++, server.wait(1_000)) {
     expect(uploaders[0]!.session.awaitsRoom).toBe(true);
-    sendUntilPaused(sender, "PUB feed", 12, 12 * seconds);
+    sendUntilPaused(sender, "PUB feed", 25, 25 * seconds);
   }
-  expect(drain(LIMIT)).toEqual(range(48));
+  expect(drain(LIMIT)).toEqual(range(100));
 });
 
 test("the account with the flood loses messages to make room for another account's burst", () => {
