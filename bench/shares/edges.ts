@@ -72,7 +72,7 @@ async function noisyEdge(system: System, options: SuiteOptions, crowdCount: numb
   return [{ name, unit: "calls", better: "lower", value, outOf: calls.length }];
 }
 
-/** nats-server has no traffic classes, so only the box is told that alarms come first. */
+/** nats-server has no traffic classes, so only the box gives the alarms priority. */
 async function thinLink(system: System, options: SuiteOptions): Promise<Figure[]> {
   leaveOutIf(whyNoWan());
   const seconds = Number(options.seconds ?? (options.quick ? 25 : 50));

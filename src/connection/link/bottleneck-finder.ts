@@ -59,7 +59,7 @@ export class BottleneckFinder {
     // buffer only if the bytes in flight fill at least half of it.
     if (grown("bufferLimitedMillis") >= millis * LIMITED_SHARE && roundTripBytes >= info.bufferBytes / 2)
       return { cause: "send buffer", ...figures };
-    // A near server either reads slowly or keeps its window small on purpose. No setting would help.
+    // With a short round trip, the peer reads slowly or has a fixed buffer, so no sysctl would help.
     const needsWindow = roundTripBytes >= WINDOW_BYTES_MIN && rttMillis > NEAR_MILLIS;
     if (needsWindow && grown("windowLimitedMillis") >= millis * LIMITED_SHARE)
       return { cause: "receive window", ...figures };
