@@ -2,7 +2,7 @@
 
 import { ConfigurationError } from "../config/schema/diagnostic.ts";
 import { nearest } from "../config/schema/nearest.ts";
-import { printable } from "../lib/printable.ts";
+import { printableLines } from "../lib/printable.ts";
 import { refuseOlderBun } from "../lib/version.ts";
 import { errorReport } from "./check.ts";
 import { CommandError, EXIT_REFUSED, type Invocation } from "./command.ts";
@@ -28,9 +28,8 @@ export async function runCommandLine(
     out.write("stdout", usage(name));
     return 0;
   } catch (error) {
-    const message = `${`isthmus ${name}`.trim()}: ${(error as Error).message}`;
-    const lines = message.split("\n").map((line) => `${printable(line)}\n`);
-    out.write("stderr", error instanceof ConfigurationError ? errorReport(error) : lines.join(""));
+    const message = `${`isthmus ${name}`.trim()}: ${(error as Error).message}\n`;
+    out.write("stderr", error instanceof ConfigurationError ? errorReport(error) : printableLines(message));
     return error instanceof CommandError ? error.exitCode : (COMMANDS[name]!.errorExitCode ?? EXIT_REFUSED);
   }
 }

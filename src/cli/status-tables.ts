@@ -20,8 +20,7 @@ import {
   messagesText,
   unknownLossesText,
 } from "../monitoring/api/losses.ts";
-import type { Delivery } from "../monitoring/api/shapes/delivery.ts";
-import { DELIVERY_STATES } from "../monitoring/api/shapes/delivery.ts";
+import { DELIVERY_STATES, type Delivery } from "../monitoring/api/shapes/delivery.ts";
 import type { BoxStatus, RegionLoss, RegionStatus, Statusz } from "../monitoring/api/shapes/statusz.ts";
 import type {
   SuperClusterLink,

@@ -1,6 +1,7 @@
 // `isthmus tap`: prints the messages on a link until a limit is reached.
 
 import { parseJson, readLines, readText } from "../connection/net/http-client.ts";
+import type { TapEvent } from "../server/tap-events.ts";
 import type { Invocation } from "./command.ts";
 import type { Out } from "./output.ts";
 import type { ServerClient } from "./server-client.ts";
@@ -9,21 +10,13 @@ import type { ServerClient } from "./server-client.ts";
 const TAP_MILLIS_MAX = 3_660_000;
 
 /** A line of the tap, described in docs/reference/endpoints.md. */
-interface Line {
+interface Line extends Partial<Omit<TapEvent, "payload">> {
   readonly links?: readonly string[];
   readonly dropped?: number;
   readonly ended?: string;
   readonly shown?: number;
   readonly at?: string;
   readonly link?: string;
-  readonly dir?: "in" | "out";
-  readonly verb?: string;
-  readonly account?: string;
-  readonly subject?: string;
-  readonly args?: string;
-  readonly reply?: string;
-  readonly queues?: readonly string[];
-  readonly size?: number;
   readonly payload?: string;
   readonly cut?: boolean;
 }

@@ -82,9 +82,8 @@ async function askServers(flags: Invocation["flags"]): Promise<Trafficz> {
 
 /** Without `limit`, the lines fit the screen. With it, all links are shown and no text is truncated. */
 function trafficLines(found: Trafficz, { columns, rows }: Screen, limit?: number): string[] {
-  const uncounted = uncountedText(found);
   const note = [
-    uncounted,
+    uncountedText(found),
     found.active === undefined ? "" : "Repeat --url to add up several servers.",
     found.links.some(({ cost }) => cost !== undefined) ? `Costs are ${IN_CURRENCY}.` : "",
   ];

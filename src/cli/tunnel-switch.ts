@@ -76,12 +76,9 @@ async function enable({ flags }: Invocation, out: Out): Promise<number> {
     throw new Error("this command requires systemd; without it, see isthmus tunnel run --help");
   requireRoot();
   const name = flags["unit"]?.replace(/\.service$/, "") ?? (await findNatsUnit(namesWithTunnels()));
-  let plan: EnablePlan;
-  try {
-    plan = await planEnable(name, flags["config"]);
-  } catch (error) {
-    throw new Error(`nothing was changed:\n${(error as Error).message}`);
-  }
+  const plan = await planEnable(name, flags["config"]).catch(({ message }: Error) => {
+    throw new Error(`nothing was changed:\n${message}`);
+  });
   if (plan.warnings !== "") out.line(plan.warnings);
   out.lines(planLines(plan), false);
   if (plan.action === "nothing" ? flags["dry-run"] !== "true" : await mayProceed(flags, out))

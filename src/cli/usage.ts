@@ -36,27 +36,21 @@ The exit code is 0 on success, 1 if the server reports a problem, and 2 if it ca
 
 /** Returns the help of a command. The help of the server itself (name "") first lists all commands. */
 export function usage(name: string): string {
-  const { help, flags } = COMMANDS[name]!;
+  const { help, words, flags } = COMMANDS[name]!;
   const options = table(
     [...flags, HELP].map(({ names, takes, help }) => [
       names.join(", ") + (takes === undefined ? "" : ` <${takes}>`),
       help,
     ]),
   );
-  if (name !== "")
-    return [`Usage: isthmus ${synopsis(name)} [options]\n`, `${help}.\n`, section("Options", options)].join(
-      "\n",
-    );
+  const synopsis = `Usage: isthmus ${[name, ...words].join(" ")} [options]\n`;
+  if (name !== "") return [synopsis, `${help}.\n`, section("Options", options)].join("\n");
   // All groups are cut from one table, so that their columns line up.
   const lines = table(
     Object.values(TASKS).flatMap((names) => names.map((each) => [each, COMMANDS[each]!.help])),
   );
   const tasks = Object.entries(TASKS).map(([task, names]) => section(task, lines.splice(0, names.length)));
   return [INTRODUCTION, ...tasks, section("Server options (as in nats-server)", options), NOTES].join("\n");
-}
-
-function synopsis(name: string): string {
-  return [name, ...COMMANDS[name]!.words].join(" ");
 }
 
 function section(title: string, lines: readonly string[]): string {

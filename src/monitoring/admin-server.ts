@@ -66,7 +66,7 @@ export class AdminServer {
     const body = request.method === "GET" ? "" : await request.text();
     try {
       const result = await route(this.actions, url.searchParams, body);
-      if ("stream" in result) return streamResponse(result.stream);
+      if ("stream" in result) return response(200, result.stream, "application/x-ndjson");
       if ("sliced" in result) {
         const answer = this.#budget.run(() => jsonResponse(result.sliced));
         return answer ?? json(503, { error: "too many requests" });
@@ -81,10 +81,6 @@ export class AdminServer {
 
 function* jsonResponse(body: Sliced<object>): Sliced<Response> {
   return response(200, yield* jsonInSlices(yield* body, 0), "application/json");
-}
-
-function streamResponse(stream: ReadableStream<Uint8Array>): Response {
-  return response(200, stream, "application/x-ndjson");
 }
 
 export function json(status: number, body: object, headers: Record<string, string> = {}): Response {

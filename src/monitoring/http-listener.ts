@@ -77,26 +77,22 @@ export class HttpListener implements PortOwner {
   }
 
   #open(port: number): Bun.Server<undefined> {
-    try {
-      return this.#serve(port);
-    } catch (error) {
-      throw listenError(authority(this.at.host, port), error);
-    }
-  }
-
-  #serve(port: number): Bun.Server<undefined> {
     const { host, context } = this.at;
-    // As in nats-server, client certificates are not requested.
-    const tls = context === undefined ? {} : { tls: { ...context.server, requestCert: false } };
-    return Bun.serve({
-      hostname: bindAddress(host),
-      port,
-      development: false,
-      ...tls,
-      idleTimeout: IDLE_SECONDS,
-      maxRequestBodySize: 0,
-      fetch: (request) => this.answer(request),
-      error: () => errorResponse(500, "internal error"),
-    });
+    try {
+      // As in nats-server, client certificates are not requested.
+      const tls = context === undefined ? {} : { tls: { ...context.server, requestCert: false } };
+      return Bun.serve({
+        hostname: bindAddress(host),
+        port,
+        development: false,
+        ...tls,
+        idleTimeout: IDLE_SECONDS,
+        maxRequestBodySize: 0,
+        fetch: (request) => this.answer(request),
+        error: () => errorResponse(500, "internal error"),
+      });
+    } catch (error) {
+      throw listenError(authority(host, port), error);
+    }
   }
 }

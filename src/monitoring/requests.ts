@@ -39,8 +39,7 @@ import { type BodyShape, RequestError } from "./query/request-body.ts";
 import { head } from "./query/response.ts";
 import { jsonInSlices } from "./query/response-text.ts";
 import type { Sliced } from "./query/slices.ts";
-import type { MonitorListener, MonitorSource } from "./query/source.ts";
-import { isOfRouter, type RouterSource } from "./query/source.ts";
+import { isOfRouter, type MonitorListener, type MonitorSource, type RouterSource } from "./query/source.ts";
 import type { SuperClusterMonitor } from "./super-cluster/super-cluster.ts";
 import { DASHBOARD_PATH } from "./ui.ts";
 

@@ -59,11 +59,6 @@ export class MonitorServer {
     this.#budget = new TimeBudget(clock);
   }
 
-  /** Opens the listeners. Throws an Error that names the listener that failed. */
-  open(options: MonitorOptions): void {
-    this.stage(options).use();
-  }
-
   get listeners(): HttpListener[] {
     return [this.#clear, this.#secure].filter((listener) => listener !== null);
   }
@@ -76,8 +71,8 @@ export class MonitorServer {
     return this.#secure?.port ?? 0;
   }
 
-  /** Prepares a reload by opening the new listeners. The result's `use()` then closes the listeners that are
-   *  no longer configured, and `drop()` undoes the preparation. Throws as `open()` does. */
+  /** Opens the new listeners. The result's `use()` then closes the listeners that are no longer configured,
+   *  and `drop()` undoes the change. Throws an Error that names the listener that failed. */
   stage(options: MonitorOptions): Staged & { readonly ports: MonitorPorts } {
     const stage = new Stage();
     const before = [this.#clear, this.#secure];

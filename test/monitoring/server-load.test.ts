@@ -4,7 +4,7 @@
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
 import { connect, type Socket } from "node:net";
 import { MonitorServer } from "../../src/monitoring/server.ts";
-import { until } from "../lab/wait.ts";
+import { eventually } from "../lab/wait.ts";
 import { processorMillis } from "../support/processor-time.ts";
 import { MonitoredInstance } from "./support.ts";
 
@@ -22,7 +22,7 @@ beforeEach(() => {
   instance = new MonitoredInstance();
   instance.core.start(instance.now);
   server = new MonitorServer(instance.source);
-  server.open({ clear: { host: "127.0.0.1", port: 0 }, secure: null, basePath: "" });
+  server.stage({ clear: { host: "127.0.0.1", port: 0 }, secure: null, basePath: "" }).use();
   port = server.port;
 });
 
@@ -132,15 +132,11 @@ test("clients that do not read are disconnected, and probes are still answered",
     await answer.arrayBuffer();
     return answer.status;
   };
-  await until(
-    "long answers are refused",
-    async () => (await status("/leafz")) === 503,
-    FAILOVER_TIMEOUT_MILLIS,
-  );
+  await eventually(async () => expect(await status("/leafz")).toBe(503), FAILOVER_TIMEOUT_MILLIS);
   expect(await status("/livez")).toBe(200);
-  await until("short answers are not", async () => (await status("/varz")) === 200, FAILOVER_TIMEOUT_MILLIS);
+  await eventually(async () => expect(await status("/varz")).toBe(200), FAILOVER_TIMEOUT_MILLIS);
   for (const socket of sockets.splice(0)) socket.destroy();
-  await until("there is room again", async () => (await status("/leafz")) === 200, FAILOVER_TIMEOUT_MILLIS);
+  await eventually(async () => expect(await status("/leafz")).toBe(200), FAILOVER_TIMEOUT_MILLIS);
 });
 
 test("unfinished requests do not block others", async () => {

@@ -16,7 +16,7 @@ function start(basePath = ""): void {
   instance.feed(instance.client(), "SUB a 1\r\n");
   instance.feed(instance.spoke(`"}<script>\u2028`, "ann", { cluster: "c" }), "LS+ a\r\nLS+ b.*\r\n");
   server = new MonitorServer(instance.source);
-  server.open({ clear: { host: "127.0.0.1", port: 0 }, secure: null, basePath });
+  server.stage({ clear: { host: "127.0.0.1", port: 0 }, secure: null, basePath }).use();
   port = server.port;
   base = `http://127.0.0.1:${port}${basePath}`;
 }

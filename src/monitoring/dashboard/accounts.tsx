@@ -39,10 +39,9 @@ export function AccountsPanel(props: { gateway: string; isTunnel: boolean; now: 
   const page = usePage(LIMIT, side, filter, sort);
   const { offset } = page;
   const debounced = useDebounced(filter);
-  const polled = usePolled<Gatewayz>(
+  const { response, error } = usePolled<Gatewayz>(
     urlOf("gatewayz", { gw_name: gateway, accs: true, limit: LIMIT, offset, filter: debounced, sort }),
   );
-  const { response } = polled;
   const sides =
     side === "out" ? [response?.outbound_gateways?.[gateway]] : (response?.inbound_gateways[gateway] ?? []);
   const rows = sides.flatMap((one) => one?.accounts ?? []);
@@ -55,7 +54,7 @@ export function AccountsPanel(props: { gateway: string; isTunnel: boolean; now: 
         <Field label="Filter" value={filter} hint="part of the name" onValue={setFilter} />
         <Pager {...page} total={total} what="accounts" />
       </div>
-      {polled.error !== "" && <p class="trouble">{polled.error}</p>}
+      {error !== "" && <p class="trouble">{error}</p>}
       <Table
         label={`Accounts of ${gateway}`}
         columns={columnsOf(side, now).filter(({ title }) => !isTunnel || !OF_INTEREST.includes(title))}

@@ -23,7 +23,8 @@ export interface ChartProps {
 
 const HEIGHT = 150;
 
-export function Chart({ title, at, lines, least, text }: ChartProps): JSX.Element {
+export function Chart(props: ChartProps): JSX.Element {
+  const { title, at, lines, text } = props;
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
   const data = [at, ...lines.map(({ values }) => values)] as unknown as uPlot.AlignedData;
@@ -33,7 +34,7 @@ export function Chart({ title, at, lines, least, text }: ChartProps): JSX.Elemen
     const element = place.current!;
     const draw = (): void => {
       plot.current?.destroy();
-      plot.current = new uPlot(optionsOf(element, lines, least, text), newest.current, element);
+      plot.current = new uPlot(optionsOf(element, props), newest.current, element);
     };
     draw();
     const resized = new ResizeObserver(() =>
@@ -68,12 +69,7 @@ export function Chart({ title, at, lines, least, text }: ChartProps): JSX.Elemen
   );
 }
 
-function optionsOf(
-  element: HTMLElement,
-  lines: readonly Line[],
-  least: number,
-  text: (value: number | null) => string,
-): uPlot.Options {
+function optionsOf(element: HTMLElement, { lines, least, text }: ChartProps): uPlot.Options {
   // A canvas needs the actual colour of a CSS variable in the current theme.
   const colour = (name: string): string => {
     element.style.color = `var(${name})`;

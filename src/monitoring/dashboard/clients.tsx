@@ -23,10 +23,9 @@ export function ClientsPage(): JSX.Element {
   const page = usePage(LIMIT, state, sort, account, user, subject);
   const { offset } = page;
   const named = { acc: account, user, filter_subject: account === "" ? "" : subject };
-  const polled = usePolled<Connz>(
+  const { response, error } = usePolled<Connz>(
     useDebounced(urlOf("connz", { kind: "Client", state, sort, auth: true, limit: LIMIT, offset, ...named })),
   );
-  const { response } = polled;
   const rows = response?.connections ?? [];
   const show = (chosen: State): void => {
     setState(chosen);
@@ -44,7 +43,7 @@ export function ClientsPage(): JSX.Element {
         )}
         <Pager {...page} total={response?.total ?? 0} what="clients" />
       </div>
-      {polled.error !== "" && <p class="trouble">{polled.error}</p>}
+      {error !== "" && <p class="trouble">{error}</p>}
       <Table
         label="Clients"
         columns={columnsOf(state)}

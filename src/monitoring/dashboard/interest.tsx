@@ -6,9 +6,9 @@ import { type ExplanationLine, explanationOf } from "../api/explanation.ts";
 import { modeMeaning } from "../api/format.ts";
 import { busiestAccount, busiestOf, LINK_KINDS, type LinkSummary } from "../api/links.ts";
 import type { Explainz } from "../api/shapes/explainz.ts";
-import type { GatewayAccountInfo, Gatewayz } from "../api/shapes/gatewayz.ts";
+import type { Gatewayz } from "../api/shapes/gatewayz.ts";
 import type { Leafz } from "../api/shapes/leafz.ts";
-import type { SubscriptionDetail } from "../api/shapes/parts.ts";
+import type { SubjectFields, SubscriptionDetail } from "../api/shapes/parts.ts";
 import { urlOf } from "./api.ts";
 import { useDebounced, useFirst, useLive, usePage, usePolled } from "./hooks.ts";
 import { Name } from "./state.tsx";
@@ -22,15 +22,6 @@ const COLUMNS: readonly Column<Subject>[] = [
   { title: "Subject", cell: ({ subject }) => <Name text={subject} of="subject" /> },
   { title: "Queue group", cell: ({ qgroup }) => (qgroup === undefined ? "" : <Name text={qgroup} />) },
 ];
-
-/** A page of subjects, from /gatewayz or /leafz. */
-interface Wanted {
-  readonly subjects: readonly Subject[];
-  readonly total: number;
-  readonly isTruncated: boolean;
-  /** The account's interest mode on a gateway; "" for leaf nodes, which always send all their interest. */
-  readonly mode: string;
-}
 
 export function InterestPage(): JSX.Element {
   const { snapshot } = useLive();
@@ -105,8 +96,10 @@ function Explorer({ links, link, account, onLink, onAccount }: ExplorerProps): J
     : account === null
       ? null
       : urlOf("gatewayz", { gw_name: link.name, acc_name: account, subs: "detail", ...paging });
-  const polled = usePolled<Gatewayz | Leafz>(useDebounced(url));
-  const wanted = polled.response === null ? null : wantedOf(polled.response, link.name);
+  const { response, error } = usePolled<Gatewayz | Leafz>(useDebounced(url));
+  const listed = response === null ? {} : listedIn(response, link.name);
+  const { subscriptions_list: names = [], subscriptions_list_detail: details, mode } = listed;
+  const subjects = details ?? names.map((name): Subject => ({ subject: name }));
   return (
     <>
       <div class="bar">
@@ -118,23 +111,23 @@ function Explorer({ links, link, account, onLink, onAccount }: ExplorerProps): J
         />
         {isGateway && <AccountField gateway={link.name} account={account ?? ""} onAccount={onAccount} />}
         <Field label="Subject" value={subject} hint="orders.eu.1" onValue={setSubject} />
-        <Pager {...page} total={wanted?.total ?? 0} what="subjects" />
+        <Pager {...page} total={listed.subscriptions_total ?? subjects.length} what="subjects" />
       </div>
-      {polled.error !== "" && <p class="trouble">{polled.error}</p>}
-      {wanted?.isTruncated === true && (
+      {error !== "" && <p class="trouble">{error}</p>}
+      {listed.subscriptions_truncated === true && (
         <p class="quiet">Too many subscriptions to search them all: enter a more specific subject.</p>
       )}
-      {wanted !== null && wanted.mode !== "" && (
+      {mode !== undefined && (
         <p class="quiet">
-          Mode <strong>{wanted.mode}</strong>: {modeMeaning(wanted.mode)}.
+          Mode <strong>{mode}</strong>: {modeMeaning(mode)}.
         </p>
       )}
       <Table
         label="Subjects"
         columns={COLUMNS}
-        rows={wanted?.subjects ?? []}
+        rows={subjects}
         keyOf={({ subject: name, qgroup = "" }) => `${name} ${qgroup}`}
-        empty={wanted === null ? "Loading …" : "No matching interest."}
+        empty={response === null ? "Loading …" : "No matching interest."}
       />
     </>
   );
@@ -173,23 +166,10 @@ function AccountField(props: {
   );
 }
 
-function wantedOf(response: Gatewayz | Leafz, gateway: string): Wanted {
-  if ("leafs" in response) {
-    const leaf = response.leafs[0];
-    const subjects = (leaf?.subscriptions_list ?? []).map((subject) => ({ subject }));
-    return pageOf(subjects, leaf, "");
-  }
-  const account: GatewayAccountInfo | undefined = response.outbound_gateways?.[gateway]?.accounts?.[0];
-  return pageOf(account?.subscriptions_list_detail ?? [], account, account?.mode ?? "");
-}
-
-function pageOf(
-  subjects: readonly Subject[],
-  of: { readonly subscriptions_total?: number; readonly subscriptions_truncated?: boolean } | undefined,
-  mode: string,
-): Wanted {
-  const total = of?.subscriptions_total ?? subjects.length;
-  return { subjects, total, isTruncated: of?.subscriptions_truncated ?? false, mode };
+/** Returns the leaf node, or the gateway's account, whose subjects the response lists. A leaf node has no
+ *  interest mode, because it always sends all its interest. */
+function listedIn(response: Gatewayz | Leafz, gateway: string): SubjectFields & { readonly mode?: string } {
+  return ("leafs" in response ? response.leafs : response.outbound_gateways?.[gateway]?.accounts)?.[0] ?? {};
 }
 
 /** A form that uses /explainz to show who would receive a message. `children` are additional form fields. */

@@ -4,7 +4,7 @@ import type { JSX } from "preact";
 import { useState } from "preact/hooks";
 import { bytes, bytesPerSecond, perSecond } from "../api/format.ts";
 import type { Card } from "./cards.ts";
-import { hrefOf, useIsCluster } from "./hooks.ts";
+import { hrefOf, useIsCluster, usePage } from "./hooks.ts";
 import { type Figure, type LinkRow, rowsOf } from "./link-rows.ts";
 import type { LiveSnapshot } from "./live.ts";
 import { Name, StateIcon } from "./state.tsx";
@@ -42,19 +42,17 @@ export function LinkTable({
   snapshot: LiveSnapshot;
 }): JSX.Element {
   const [sort, setSort] = useState<Figure | "name">("name");
-  const [offset, setOffset] = useState(0);
+  const page = usePage(LIMIT);
   const routes = snapshot.links.filter(({ kind }) => kind === "route");
   const rows = rowsOf(cards, routes, snapshot.history, sort);
   return (
     <section class="panel link-table" aria-label="Rates">
       {useIsCluster() && <h3>Links of this box</h3>}
-      {rows.length > LIMIT && (
-        <Pager offset={offset} limit={LIMIT} total={rows.length} what="links" onOffset={setOffset} />
-      )}
+      {rows.length > LIMIT && <Pager {...page} total={rows.length} what="links" />}
       <Table
         label="Rates of links"
         columns={COLUMNS}
-        rows={rows.slice(offset, offset + LIMIT)}
+        rows={rows.slice(page.offset, page.offset + LIMIT)}
         keyOf={({ key }) => key}
         sort={sort}
         onSort={(name) => setSort(name as Figure | "name")}

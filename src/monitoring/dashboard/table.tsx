@@ -30,16 +30,16 @@ export interface TableProps<Row> {
 }
 
 export function Table<Row>(props: TableProps<Row>): JSX.Element {
-  const { label, columns, rows, empty, keyOf, sort, onSort } = props;
+  const { label, columns, rows, empty, keyOf } = props;
   if (rows.length === 0) return <p class="empty">{empty}</p>;
   return (
     <div class="table">
-      {onSort !== undefined && <Sorting columns={columns} sort={sort} onSort={onSort} />}
+      <Sorting {...props} />
       <table aria-label={label}>
         <thead>
           <tr>
             {columns.map((column) => (
-              <Head key={column.title} column={column} sort={sort} onSort={onSort} />
+              <Head key={column.title} {...props} column={column} />
             ))}
           </tr>
         </thead>
@@ -59,14 +59,9 @@ export function Table<Row>(props: TableProps<Row>): JSX.Element {
   );
 }
 
-interface SortingProps<Row> {
-  readonly columns: readonly Column<Row>[];
-  readonly sort: string | undefined;
-  onSort(name: string): void;
-}
-
 /** A selector for the sort order on narrow screens, where the table has no header row. */
-function Sorting<Row>({ columns, sort = "", onSort }: SortingProps<Row>): JSX.Element {
+function Sorting<Row>({ columns, sort = "", onSort }: TableProps<Row>): JSX.Element | null {
+  if (onSort === undefined) return null;
   const choices = columns.flatMap(({ title, sort: name }) =>
     name === undefined ? [] : [[name, title] as const],
   );
@@ -77,13 +72,7 @@ function Sorting<Row>({ columns, sort = "", onSort }: SortingProps<Row>): JSX.El
   );
 }
 
-interface HeadProps<Row> {
-  readonly column: Column<Row>;
-  readonly sort: string | undefined;
-  readonly onSort: ((name: string) => void) | undefined;
-}
-
-function Head<Row>({ column, sort, onSort }: HeadProps<Row>): JSX.Element {
+function Head<Row>({ column, sort, onSort }: TableProps<Row> & { column: Column<Row> }): JSX.Element {
   const { title, isFigure, sort: name } = column;
   const style = isFigure === true ? "figure" : "";
   if (name === undefined || onSort === undefined) {

@@ -4,7 +4,7 @@
 import { Kind } from "../../connection/session/kind.ts";
 import type { Session } from "../../connection/session/session.ts";
 import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
-import { Count } from "../../lib/counters.ts";
+import { Count, makeCounters } from "../../lib/counters.ts";
 import { dateText, rttText, timeText, uptimeText } from "../../lib/go-time.ts";
 import type { ClientSession } from "../../router/client/session.ts";
 import type { CompressibleSession } from "../../router/inter-server/compressible-session.ts";
@@ -123,10 +123,7 @@ export function noConnection(): ConnectionInfo {
     uptime: "0s",
     idle: "0s",
     pending_bytes: 0,
-    in_msgs: 0,
-    out_msgs: 0,
-    in_bytes: 0,
-    out_bytes: 0,
+    ...trafficFields(makeCounters()),
     subscriptions: 0,
   };
 }

@@ -203,11 +203,8 @@ function* openEntries(core: Core, isListed: (entry: Listed) => boolean): Sliced<
 }
 
 function closedEntries(core: Core): Listed[] {
-  const entries: Listed[] = [];
-  for (const { session, reason, at } of core.past.recent.toArray()) {
-    if (session.isListed) entries.push({ session, stop: at, reason });
-  }
-  return entries;
+  const ended = core.past.recent.toArray().filter(({ session }) => session.isListed);
+  return ended.map(({ session, reason, at }) => ({ session, stop: at, reason }));
 }
 
 /** A connection to list; `stop` is null while it is open. */

@@ -98,14 +98,6 @@ export function explainGateways(
 }
 
 /**
- * Marks the message as not sent to any region. Used for a message from the cluster that the sidecar drops
- * because of a stream import in the cluster.
- */
-export function blockedByImport(regions: readonly ExplainedRegion[]): ExplainedRegion[] {
-  return regions.map(({ name }) => explainedRegion(name, "imported", {}));
-}
-
-/**
  * Returns the regions from which our rules would deny a message with this subject and reply, each with the
  * denying rule.
  */

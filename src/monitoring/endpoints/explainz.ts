@@ -46,10 +46,10 @@ import type { MonitorSource } from "../query/source.ts";
 import { problemsOfAccount } from "../status/problems/problems.ts";
 import { linkedLeafs } from "./connection.ts";
 import {
-  blockedByImport,
   Cost,
   deniedRegions,
   type ExplainedMessage,
+  explainedRegion,
   explainGateways,
   type Patterns,
   patternsOf,
@@ -126,7 +126,9 @@ export function* explainz(source: MonitorSource, options: ExplainzOptions): Slic
   const imports = core.inspector.blockingImports(name, bytesOf(subject));
   const blockedBy = imports.filter(({ type }) => type !== "stream" || isFromCluster || from === "gateway");
   const isBlocked = isFromCluster && blockedBy.some(({ type }) => type === "stream");
-  const found = isBlocked ? omitEmpty({ gateways: blockedByImport(explained.gateways ?? []) }) : explained;
+  // The sidecar drops a blocked message, so no region gets it.
+  const unreached = explained.gateways?.map(({ name }) => explainedRegion(name, "imported", {}));
+  const found = isBlocked ? omitEmpty({ gateways: unreached }) : explained;
   return {
     ...head(source),
     account: name,

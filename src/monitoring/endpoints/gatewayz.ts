@@ -6,17 +6,8 @@ import { NEVER } from "../../lib/clock.ts";
 import { regionOf } from "../../lib/region-name.ts";
 import type { GatewayInbound } from "../../router/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../router/gateway/outbound.ts";
-import type { GatewayRemote } from "../../router/gateway/remotes.ts";
-import type { Core } from "../../server/router-core.ts";
 import { gatewayKey, LinkTotals } from "../../server/statistics/totals.ts";
-import type {
-  GatewayAccounts,
-  GatewayConnection,
-  GatewayEntry,
-  Gatewayz,
-  OutboundGateway,
-} from "../api/shapes/gatewayz.ts";
-import type { TrafficClassFields } from "../api/shapes/parts.ts";
+import type { GatewayAccounts, GatewayEntry, Gatewayz, OutboundGateway } from "../api/shapes/gatewayz.ts";
 import { declared, flag, type OptionValue, SUBS, text } from "../query/options.ts";
 import { remoteFields, remoteHistory } from "../query/remote.ts";
 import { head, ListLimits, omitEmpty } from "../query/response.ts";
@@ -72,7 +63,7 @@ export function* gatewayz(source: MonitorSource, given: GatewayzOptions): Sliced
     regions: Object.fromEntries(regions),
     ...(yield* core.isTunnel
       ? tunnelGateways(source, core.tunnel, options)
-      : new GatewayView({ ...source, core }, options).gateways()),
+      : routerGateways({ ...source, core }, options)),
   };
 }
 
@@ -80,96 +71,65 @@ function isSelected(gateway: string, { name }: GatewayzOptions): boolean {
   return ["", gateway, regionOf(gateway)].includes(name);
 }
 
-/** Builds a router's response to one request. */
-class GatewayView {
-  readonly #core: Core;
-  readonly #limits = new ListLimits();
-
-  constructor(
-    private readonly source: RouterSource,
-    private readonly options: GatewayzOptions,
-  ) {
-    this.#core = source.core;
+function* routerGateways(
+  source: RouterSource,
+  options: GatewayzOptions,
+): Sliced<Pick<Gatewayz, "outbound_gateways" | "inbound_gateways">> {
+  const { core } = source;
+  const { clock } = core.environment;
+  const limits = new ListLimits();
+  function* accountsOf(session: GatewayOutbound | GatewayInbound | null): Sliced<GatewayAccounts> {
+    yield;
+    return session === null || !options.accounts ? {} : yield* accountFields(core, session, options, limits);
   }
-
-  *gateways(): Sliced<Pick<Gatewayz, "outbound_gateways" | "inbound_gateways">> {
-    const outbound_gateways = yield* this.#outbounds([...this.#core.remotes!.all.values()]);
-    return { outbound_gateways, inbound_gateways: yield* this.#inbounds() };
-  }
-
-  /** As in nats-server, null if the requested gateway is unknown. */
-  *#outbounds(remotes: readonly GatewayRemote[]): Sliced<Gatewayz["outbound_gateways"]> {
-    const { name } = this.options;
-    const shown = remotes.filter((remote) => isSelected(remote.name, this.options));
-    if (name !== "" && shown.length === 0) return null;
-    shown.sort((a, b) => (a.name < b.name ? -1 : 1));
-    const byName: [string, OutboundGateway][] = [];
-    for (const remote of shown) {
-      const connected = remote.session?.confirmed ? remote.session : null;
-      byName.push([remote.name, this.#outbound(remote, connected, yield* this.#accountsOf(connected))]);
-    }
-    return Object.fromEntries(byName);
-  }
-
-  *#inbounds(): Sliced<Gatewayz["inbound_gateways"]> {
-    const byName = new Map<string, GatewayEntry[]>();
-    for (const session of this.#core.inbounds) {
-      const { gateway, ready } = session;
-      if (!ready || session.disconnectedAt !== NEVER || !isSelected(gateway, this.options)) continue;
-      const entry = this.#inbound(session, yield* this.#accountsOf(session));
-      byName.getOrInsert(gateway, []).push(entry);
-    }
-    return Object.fromEntries([...byName].sort(([a], [b]) => (a < b ? -1 : 1)));
-  }
-
-  #outbound(
-    remote: GatewayRemote,
-    connected: GatewayOutbound | null,
-    accounts: GatewayAccounts,
-  ): OutboundGateway {
-    return {
+  const remotes = [...core.remotes!.all.values()].filter(({ name }) => isSelected(name, options));
+  const outbound = new Map<string, OutboundGateway>();
+  for (const remote of remotes.sort((a, b) => (a.name < b.name ? -1 : 1))) {
+    const connected = remote.session?.confirmed ? remote.session : null;
+    const accounts = yield* accountsOf(connected);
+    outbound.set(remote.name, {
       configured: remote.explicit,
       ...omitEmpty({ resumptions: remote.resumptions }),
-      connection:
-        connected === null ? { ...noConnection(), dropped: 0, suppressed: 0 } : this.#dialed(connected),
-      ...(connected === null ? {} : peerFields(connected)),
-      ...(connected === null ? {} : this.#trafficClassesOf(connected)),
-      ...remoteFields(this.#core.environment.clock, remote, remote.urls.all.map(urlKey)),
+      ...outboundFields(source, connected),
+      ...remoteFields(clock, remote, remote.urls.all.map(urlKey)),
       ...accounts,
-      ...usageFields(this.#core, remote.name, "", this.options.history),
-      ...(this.options.history ? { history: remoteHistory(this.#core.environment.clock, remote) } : {}),
-    };
+      ...usageFields(core, remote.name, "", options.history),
+      ...(options.history ? { history: remoteHistory(clock, remote) } : {}),
+    });
   }
-
-  #trafficClassesOf(session: GatewayOutbound): TrafficClassFields {
-    const before = this.#core.past.gateways.get(gatewayKey(session.gateway, "outbound"));
-    return trafficClassFields([session], new LinkTotals(before, [session]).losses);
+  const inbound = new Map<string, GatewayEntry[]>();
+  for (const session of core.inbounds) {
+    const { gateway, ready } = session;
+    if (!ready || session.disconnectedAt !== NEVER || !isSelected(gateway, options)) continue;
+    const accounts = yield* accountsOf(session);
+    inbound.getOrInsert(gateway, []).push({ ...inboundFields(source, session), ...accounts });
   }
+  return {
+    // As in nats-server, it is null if the requested gateway is unknown.
+    outbound_gateways: options.name !== "" && remotes.length === 0 ? null : Object.fromEntries(outbound),
+    inbound_gateways: Object.fromEntries([...inbound].sort(([a], [b]) => (a < b ? -1 : 1))),
+  };
+}
 
-  *#accountsOf(session: GatewayOutbound | GatewayInbound | null): Sliced<GatewayAccounts> {
-    yield;
-    if (session === null || !this.options.accounts) return {};
-    return yield* accountFields(this.#core, session, this.options, this.#limits);
-  }
-
-  #inbound(session: GatewayInbound, accounts: GatewayAccounts): GatewayEntry {
-    let unwanted = 0;
-    for (const state of session.accounts.values()) unwanted += state.undelivered;
-    return {
-      configured: false,
-      connection: { ...gatewayFields(this.source, session, 0), unwanted },
-      ...peerFields(session),
-      ...accounts,
-    };
-  }
-
-  #dialed(session: GatewayOutbound): GatewayConnection {
-    let suppressed = 0;
-    for (const state of session.accounts.kept.values()) suppressed += state.suppressed;
-    const connection = { ...gatewayFields(this.source, session, session.interestCount), suppressed };
+function outboundFields(source: RouterSource, session: GatewayOutbound | null) {
+  if (session === null) return { connection: { ...noConnection(), dropped: 0, suppressed: 0 } };
+  let suppressed = 0;
+  for (const state of session.accounts.kept.values()) suppressed += state.suppressed;
+  const connection = { ...gatewayFields(source, session, session.interestCount), suppressed };
+  const before = source.core.past.gateways.get(gatewayKey(session.gateway, "outbound"));
+  return {
     // A disconnected resumable link buffers messages and keeps its counters, so only `cid` is shown as 0.
-    return session.disconnectedAt === NEVER ? connection : { ...connection, cid: 0 };
-  }
+    connection: session.disconnectedAt === NEVER ? connection : { ...connection, cid: 0 },
+    ...peerFields(session),
+    ...trafficClassFields([session], new LinkTotals(before, [session]).losses),
+  };
+}
+
+function inboundFields(source: RouterSource, session: GatewayInbound): GatewayEntry {
+  let unwanted = 0;
+  for (const state of session.accounts.values()) unwanted += state.undelivered;
+  const connection = { ...gatewayFields(source, session, 0), unwanted };
+  return { configured: false, connection, ...peerFields(session) };
 }
 
 function peerFields(session: GatewayInbound | GatewayOutbound): Partial<GatewayEntry> {

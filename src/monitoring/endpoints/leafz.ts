@@ -112,7 +112,7 @@ function chosenLinks(core: Core, { account, id, solicited }: LeafzOptions): Name
   return linkedLeafs(core)
     .filter(inAccount(core, account))
     .filter((link) => (solicited === null || link.solicited === solicited) && (id === 0 || link.id === id))
-    .map((link) => ({ link, account: nameOf(core, link) }));
+    .map((link) => ({ link, account: core.accounts.text(link.account) }));
 }
 
 /** Sorts remotes that are down first, and otherwise keeps the order of the configuration. */
@@ -120,10 +120,6 @@ function worstFirst(remotes: readonly LeafRemote[]): LeafRemote[] {
   const isUp = (remote: LeafRemote): number =>
     Number(["connected", "standby", "disabled"].includes(remoteState(remote)));
   return remotes.toSorted((a, b) => isUp(a) - isUp(b));
-}
-
-function nameOf(core: Core, { account }: LeafSession): string {
-  return core.accounts.text(account);
 }
 
 /**
@@ -145,7 +141,7 @@ function leafRow(
     name: truncatedText(link.peer.serverName),
     is_spoke: !link.peer.isSpoke,
     ...omitEmpty({ is_isolated: link.peer.isolated }),
-    account: nameOf(core, link),
+    account: core.accounts.text(link.account),
     ip: remote.ip,
     port: remote.port,
     rtt: rttText(link.keepalive.rttMillis),

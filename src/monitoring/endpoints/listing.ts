@@ -2,8 +2,7 @@
 // response is the same as nats-server's.
 
 import { declared, int, type Option, parsed, text } from "../query/options.ts";
-import type { SortKey } from "../query/pick.ts";
-import { type Picked, pick } from "../query/pick.ts";
+import { type Picked, pick, type SortKey } from "../query/pick.ts";
 import { QueryError } from "../query/query.ts";
 import { LIST_MAX } from "../query/response.ts";
 import type { Sliced } from "../query/slices.ts";

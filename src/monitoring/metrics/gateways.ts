@@ -87,7 +87,8 @@ function scrapeDirection(
   { name, connections }: GatewayLink,
   direction: Direction,
 ): void {
-  const link = withLabels(gatewayLabels(name), { direction });
+  const gateway = gatewayLabels(name);
+  const link = withLabels(gateway, { direction });
   const counted = core.regions.stillCounted(connections).filter((each) => each.direction === direction);
   const open = counted.map(({ session }) => session);
   const totals = core.regions.totalsOfLink(name, direction, counted);
@@ -106,23 +107,7 @@ function scrapeDirection(
   for (const [cause, messages] of Object.entries(drops)) {
     scrape.add("isthmus_gateway_dropped_messages_total", withLabels(link, { cause }), messages);
   }
-  if (out)
-    scrapeTrafficClasses(
-      scrape,
-      "gateway",
-      gatewayLabels(name),
-      core.regions.linkOptions(name),
-      open,
-      losses,
-    );
-}
-
-/**
- * Returns the listed sessions that are still open, and so not yet included in the totals of closed
- * connections.
- */
-export function stillOpen<S extends Session>({ sessions }: AnyCore, listed: readonly S[]): S[] {
-  return listed.filter(({ id }) => sessions.has(id));
+  if (out) scrapeTrafficClasses(scrape, "gateway", gateway, core.regions.linkOptions(name), open, losses);
 }
 
 /** Writes the series that both kinds of link have. The round trip and the age of the pending bytes are the

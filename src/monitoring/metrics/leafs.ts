@@ -7,27 +7,29 @@ import { chosenInTurns } from "../../lib/shares.ts";
 import type { LeafRemote } from "../../router/leaf/hub-session.ts";
 import type { LeafSession } from "../../router/leaf/session.ts";
 import type { Core } from "../../server/router-core.ts";
-import { LinkTotals, leafKey, type PastTraffic } from "../../server/statistics/totals.ts";
+import { LinkTotals, leafKey } from "../../server/statistics/totals.ts";
 import { ONE_TRAFFIC_CLASS } from "../../wan/queueing/options.ts";
 import { forEachInSlices, type Sliced } from "../query/slices.ts";
 import { remoteState } from "../status/remote-state.ts";
 import type { MetricsWriter } from "./catalogue.ts";
-import { scrapeSessions, scrapeTrafficClasses, stillOpen } from "./gateways.ts";
+import { scrapeSessions, scrapeTrafficClasses } from "./gateways.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
 
 /** The maximum number of leaf nodes that get series, which the accounts divide. It also applies, separately,
  *  to remotes and to routes. */
 export const LEAF_SERIES_MAX = 1_000;
 
-export function* scrapeLeafs(scrape: MetricsWriter, core: Core, past: PastTraffic): Sliced<void> {
+export function* scrapeLeafs(scrape: MetricsWriter, core: Core): Sliced<void> {
   const links = new Map<string, LeafSession[]>();
   yield* forEachInSlices(core.leafs?.all ?? [], (session) => {
     if (session.wasReady) links.getOrInsert(leafKey(session), []).push(session);
   });
-  for (const key of past.leafs.keys()) if (!links.has(key)) links.set(key, []);
+  for (const key of core.past.leafs.keys()) if (!links.has(key)) links.set(key, []);
   const shown = chosenInTurns(links, LEAF_SERIES_MAX, ([key]) => key.split("\n", 2)[1]);
   for (const [key, sessions] of shown) {
-    scrapeLink(scrape, core, past, key, stillOpen(core, sessions));
+    // A connection that has closed since it was listed is already in the totals of closed connections.
+    const stillOpen = sessions.filter(({ id }) => core.sessions.has(id));
+    scrapeLink(scrape, core, key, stillOpen);
     yield;
   }
   scrape.add("isthmus_metrics_left_out", labelsOf({ what: "leafs" }), links.size - shown.length);
@@ -37,16 +39,10 @@ export function* scrapeLeafs(scrape: MetricsWriter, core: Core, past: PastTraffi
   }
 }
 
-function scrapeLink(
-  scrape: MetricsWriter,
-  core: Core,
-  past: PastTraffic,
-  key: string,
-  sessions: readonly LeafSession[],
-): void {
+function scrapeLink(scrape: MetricsWriter, core: Core, key: string, sessions: readonly LeafSession[]): void {
   const [role = "", account = "", ...name] = key.split("\n");
   const of = labelsOf({ leaf: name.join("\n"), account: core.accounts.text(Number(account)), role });
-  const totals = new LinkTotals(past.leafs.get(key), sessions);
+  const totals = new LinkTotals(core.past.leafs.get(key), sessions);
   const open = sessions.filter(({ ready, closing }) => ready && closing === null);
   scrape.add("isthmus_leaf_links", of, open.filter(({ disconnectedAt }) => disconnectedAt === NEVER).length);
   scrapeSessions(scrape, "leaf", of, open, totals, core.now());
@@ -99,9 +95,9 @@ function scrapeRemote(scrape: MetricsWriter, remote: LeafRemote): void {
   scrape.add("isthmus_leaf_remote_resumptions_total", of, remote.resumptions);
 }
 
-export function scrapeRoutes(scrape: MetricsWriter, core: Core, past: PastTraffic): void {
+export function scrapeRoutes(scrape: MetricsWriter, core: Core): void {
   const servers = new Map<string, LinkTotals>();
-  for (const [server, totals] of past.routes) servers.set(server, new LinkTotals(totals));
+  for (const [server, totals] of core.past.routes) servers.set(server, new LinkTotals(totals));
   for (const session of core.routes.all) {
     if (!session.ready) continue;
     servers.getOrInsertComputed(session.peer.serverName, () => new LinkTotals()).add(session);

@@ -7,7 +7,7 @@ import { LOSS_COUNTS } from "../api/losses.ts";
 import type { Delivery } from "../api/shapes/delivery.ts";
 import { GB } from "../api/traffic.ts";
 import { deliveriesOf } from "../status/delivery/delivery.ts";
-import { countAt, type LedgerTotals } from "../super-cluster/ledgers.ts";
+import { bytesByLink, countAt } from "../super-cluster/ledgers.ts";
 import type { SuperClusterMonitor } from "../super-cluster/super-cluster.ts";
 import type { MetricsWriter } from "./catalogue.ts";
 import { type Labels, labelsOf, withLabels } from "./text.ts";
@@ -33,12 +33,13 @@ export function scrapeLinks(
     scrape.add("isthmus_tunnel_bypassed", labelsOf({ region, server: name }), 1);
   // The counters show only what this process has counted. The saved totals can go back slightly after a
   // crash, which Prometheus's rate() would mistake for a counter reset.
-  for (const { link, wire, plain } of bytesOf(counted, region)) {
-    scrape.add("isthmus_link_wire_bytes_total", link, wire);
-    scrape.add("isthmus_link_plain_bytes_total", link, plain);
+  for (const { from, to, wire, plain } of bytesByLink(counted, region)) {
+    scrape.add("isthmus_link_wire_bytes_total", labelsOf({ from, to }), wire);
+    scrape.add("isthmus_link_plain_bytes_total", labelsOf({ from, to }), plain);
   }
-  for (const { link, remote, wire, plain } of bytesOf(ledger, region)) {
-    const labels = withLabels(link, { month });
+  for (const { from, to, isSent, wire, plain } of bytesByLink(ledger, region)) {
+    const labels = labelsOf({ from, to, month });
+    const remote = isSent ? to : from;
     const [saved, price] = [Math.max(0, plain - wire), core.regions.linkOptions(remote).pricePerGb / GB];
     scrape.add("isthmus_link_month_wire_bytes", labels, wire);
     scrape.add("isthmus_link_month_saved_bytes", labels, saved);
@@ -52,18 +53,6 @@ export function scrapeLinks(
       scrape.add(`isthmus_link_${name}_total`, labelsOf({ from: region, to }), countAt(ledger[name], to));
   for (const [to, deliveries] of Map.groupBy(deliveriesOf(core), (delivery) => delivery.to))
     scrapeDeliveries(scrape, labelsOf({ from: region, to }), deliveries);
-}
-
-/** Returns the bytes that this tunnel has sent, and the bytes that it has received from servers without a
- *  tunnel. */
-function bytesOf({ wire, plain, received }: LedgerTotals, own: string) {
-  const sent = Object.entries(wire).map(([remote, bytes]) => {
-    return { link: labelsOf({ from: own, to: remote }), remote, wire: bytes, plain: countAt(plain, remote) };
-  });
-  const direct = Object.entries(received).map(([remote, bytes]) => {
-    return { link: labelsOf({ from: remote, to: own }), remote, wire: bytes, plain: bytes };
-  });
-  return [...sent, ...direct];
 }
 
 function scrapeDeliveries(scrape: MetricsWriter, link: Labels, deliveries: readonly Delivery[]): void {

@@ -16,11 +16,10 @@ import { MetricsText } from "./text.ts";
  *  connections in one step, so that no counter ever decreases. */
 export function* metrics(source: MonitorSource, listener: MonitorListener): Sliced<Uint8Array<ArrayBuffer>> {
   const { core } = source;
-  const { past } = core;
   core.regions.updateCounts();
   const text = new MetricsText(METRICS);
   yield;
-  scrapeProcess(text, source, listener, past);
+  scrapeProcess(text, source, listener);
   yield;
   scrapeProblems(text, source);
   yield;
@@ -30,8 +29,8 @@ export function* metrics(source: MonitorSource, listener: MonitorListener): Slic
   yield* scrapeAccounts(text, core, yield* scrapeGateways(text, core));
   if (core.isTunnel && source.superCluster) scrapeLinks(text, core, source.superCluster);
   if (!core.isTunnel) {
-    yield* scrapeLeafs(text, core, past);
-    scrapeRoutes(text, core, past);
+    yield* scrapeLeafs(text, core);
+    scrapeRoutes(text, core);
     yield;
     scrapeServers(text, core);
   }

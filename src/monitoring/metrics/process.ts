@@ -1,11 +1,9 @@
 // Metrics of the server as a whole: identity, resources, listeners and totals of its connections.
 
-import type { Running } from "../../config/running.ts";
 import { dateOf } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import { PRODUCT_VERSION } from "../../lib/version.ts";
 import type { AnyCore } from "../../server/any-core.ts";
-import type { PastTraffic } from "../../server/statistics/totals.ts";
 import { whyNotReady } from "../endpoints/healthz.ts";
 import { routerCounts } from "../endpoints/varz.ts";
 import type { MonitorListener, MonitorSource } from "../query/source.ts";
@@ -19,12 +17,7 @@ const KINDS = [
   ["route", "routes"],
 ] as const;
 
-export function scrapeProcess(
-  scrape: MetricsWriter,
-  source: MonitorSource,
-  listener: MonitorListener,
-  past: PastTraffic,
-): void {
+export function scrapeProcess(scrape: MetricsWriter, source: MonitorSource, listener: MonitorListener): void {
   const { core } = source;
   const { client } = core.options;
   const { loadedAt, reloadFailed, notAfter } = source.running();
@@ -43,7 +36,9 @@ export function scrapeProcess(
   const { memBytes, cpuPercent } = source.process();
   scrape.add("isthmus_resident_memory_bytes", NO_LABELS, memBytes);
   scrape.add("isthmus_cpu_ratio", NO_LABELS, cpuPercent / 100);
-  scrapeCertificates(scrape, notAfter);
+  for (const [listener, at] of Object.entries(notAfter)) {
+    if (at != null) scrape.add("isthmus_certificate_not_after_seconds", labelsOf({ listener }), at / 1_000);
+  }
   for (const [path, count] of listener.requests) {
     scrape.add("isthmus_http_requests_total", labelsOf({ path }), count);
   }
@@ -52,17 +47,10 @@ export function scrapeProcess(
     scrape.add("isthmus_connections_refused_total", labelsOf({ listener }), count);
   }
   scrape.add("isthmus_unexpected_errors_total", NO_LABELS, core.environment.log.errors.count);
-  scrapeConnections(scrape, core, past);
+  scrapeConnections(scrape, core);
 }
 
-function scrapeCertificates(scrape: MetricsWriter, notAfter: Running["notAfter"]): void {
-  for (const [listener, at] of Object.entries(notAfter)) {
-    if (at == null) continue;
-    scrape.add("isthmus_certificate_not_after_seconds", labelsOf({ listener }), at / 1_000);
-  }
-}
-
-function scrapeConnections(scrape: MetricsWriter, core: AnyCore, past: PastTraffic): void {
+function scrapeConnections(scrape: MetricsWriter, core: AnyCore): void {
   const { subscriptions, fastMessages: fast, ...counts } = routerCounts(core);
   const open = { ...counts, gateways: core.regions.connections.length };
   for (const [kind, plural] of KINDS) {
@@ -72,7 +60,7 @@ function scrapeConnections(scrape: MetricsWriter, core: AnyCore, past: PastTraff
     scrape.add("isthmus_stale_connections_total", of, core.past.staleConnections[plural]);
   }
   scrape.add("isthmus_connections_opened_total", NO_LABELS, core.totalConnections);
-  for (const [key, count] of past.closed) {
+  for (const [key, count] of core.past.closed) {
     const [kind = "", reason = ""] = key.split("\n");
     scrape.add("isthmus_connections_closed_total", labelsOf({ kind, reason }), count);
   }

@@ -18,36 +18,28 @@ export function serverNameOf({ serverName, serverId }: TunnelSession): string {
 /** Returns the messages denied since the start, with one entry for each region and direction. */
 export function deniedMessagesOf({ past, accounts, regions }: TunnelCore): DeniedMessages[] {
   const counts: DeniedMessages[] = [];
-  const add = (
-    link: ReturnType<typeof partsOfAccountKey>,
-    messages: number,
-    queue_messages: number,
-  ): void => {
-    const names = link.account === "" ? [] : [printable(link.account)];
-    counts.push({
-      about: link.gateway,
-      direction: link.direction,
-      messages,
-      queue_messages,
-      accounts: names,
-    });
-  };
   for (const [key, { refused, refusedQueueMessages }] of past.accounts) {
-    const messages = sumOf(refused.values());
-    if (messages > 0) add(partsOfAccountKey(key), messages, refusedQueueMessages);
+    const entry = entryOf(partsOfAccountKey(key), refused, refusedQueueMessages);
+    if (entry.messages > 0) counts.push(entry);
   }
   for (const { gateway, direction, tunneled } of regions.connections) {
     for (const { account, denied, deniedQueueMessages } of tunneled!.relay.accounts.all.values()) {
       if (denied === null) continue;
-      add(
-        { gateway, direction, account: accounts.text(account) },
-        sumOf(denied.values()),
-        deniedQueueMessages,
-      );
+      const link = { gateway, direction, account: accounts.text(account) };
+      counts.push(entryOf(link, denied, deniedQueueMessages));
     }
   }
   counts.sort((one, other) => other.messages - one.messages);
   return sumOfDenied(counts).map((sum) => ({ ...sum, accounts: sum.accounts.slice(0, ACCOUNTS_MAX) }));
+}
+
+function entryOf(
+  { gateway: about, direction, account }: ReturnType<typeof partsOfAccountKey>,
+  byRule: ReadonlyMap<string, number>,
+  queue_messages: number,
+): DeniedMessages {
+  const accounts = account === "" ? [] : [printable(account)];
+  return { about, direction, messages: sumOf(byRule.values()), queue_messages, accounts };
 }
 
 /** Adds up the entries of each region and direction. */

@@ -176,6 +176,18 @@ export function countAt(counts: RegionCounts, name: string): number {
   return Object.hasOwn(counts, name) ? counts[name]! : 0;
 }
 
+/** Lists the bytes that a tunnel in `region` has sent, and then those that it has received from servers
+ *  without a tunnel. */
+export function bytesByLink({ wire, plain, received }: LedgerTotals, region: string) {
+  const sent = Object.entries(wire).map(([to, bytes]) => {
+    return { from: region, to, isSent: true, wire: bytes, plain: countAt(plain, to) };
+  });
+  const direct = Object.entries(received).map(([from, bytes]) => {
+    return { from, to: region, isSent: false, wire: bytes, plain: bytes };
+  });
+  return [...sent, ...direct];
+}
+
 function sumOfCounts(counts: RegionCounts): number {
   return Object.values(counts).reduce((sum, count) => sum + count, 0);
 }

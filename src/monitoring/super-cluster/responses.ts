@@ -10,9 +10,9 @@ import { DELIVERY_STATES, type Delivery, HOPS } from "../api/shapes/delivery.ts"
 import type { DeniedMessages } from "../api/shapes/statusz.ts";
 import {
   DIRECTIONS,
-  type LinkTraffic,
   type TrafficRow,
   type TrafficVolume,
+  type Trafficz,
   VERDICTS,
 } from "../api/shapes/trafficz.ts";
 import { byVerdict } from "../api/traffic.ts";
@@ -105,12 +105,7 @@ export interface Finding extends ProblemGroup {
 }
 
 /** The response to "traffic". */
-export interface Traffic extends ResponseHeader {
-  readonly enabled: boolean;
-  readonly seconds: number;
-  readonly links: readonly LinkTraffic[];
-  readonly rows: readonly TrafficRow[];
-}
+export type Traffic = ResponseHeader & Pick<Trafficz, "enabled" | "seconds" | "links" | "rows">;
 
 function readHeader(value: unknown): ResponseHeader {
   const { id, name, address, routed, routedAgeMs, roster, isRetiring, isUnnamed } = Object(value);

@@ -98,11 +98,9 @@ export class SuperClusterMonitor {
     tunnel.requests.flush = flush;
     tunnel.requests.responder = (request, region) =>
       this.#respond(Object(request), region).catch((error) => {
-        if (!(error instanceof SuperClusterBusyError))
-          source.core.environment.log.unexpected("super-cluster", error);
-        return encodedResponse({
-          error: error instanceof SuperClusterBusyError ? "too many requests" : "internal error",
-        });
+        if (error instanceof SuperClusterBusyError) return encodedResponse({ error: "too many requests" });
+        source.core.environment.log.unexpected("super-cluster", error);
+        return encodedResponse({ error: "internal error" });
       });
   }
 

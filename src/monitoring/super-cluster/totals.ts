@@ -10,7 +10,7 @@ import type {
   Superclusterz,
 } from "../api/shapes/superclusterz.ts";
 import { GB } from "../api/traffic.ts";
-import { countAt, type Ledger } from "./ledgers.ts";
+import { bytesByLink, type Ledger } from "./ledgers.ts";
 import { present, type Status } from "./responses.ts";
 import { isMissing, type Member } from "./roster.ts";
 
@@ -120,30 +120,19 @@ function dialerKey({ name, from, to }: Status["dialers"][number]): string {
 }
 
 function contributionsOfLedger(ledger: Ledger, month: string, priceOf: PriceOf): Contribution[] {
-  const { region, server, wire, plain, received } = ledger;
-  const bytesOf = (
-    from: string,
-    to: string,
-    wireBytes: number,
-    plainBytes: number,
-  ): Omit<Contribution, "server"> => {
-    const [saved, price] = [Math.max(0, plainBytes - wireBytes), priceOf(from, to) / GB];
-    const costs = price === 0 ? {} : { cost: wireBytes * price, saved_cost: saved * price };
-    return { from, to, wire_bytes: wireBytes, saved_bytes: saved, ...costs, ...NO_LOSSES };
-  };
-  const sent = Object.entries(wire).map(([to, bytes]) => ({
-    ...bytesOf(region, to, bytes, countAt(plain, to)),
-    server,
-  }));
-  const direct = Object.entries(received).map(([from, bytes]) => {
-    return { ...bytesOf(from, region, bytes, bytes), server: "" };
+  const { region, server } = ledger;
+  const bytes = bytesByLink(ledger, region).map(({ from, to, isSent, wire, plain }) => {
+    const [saved, price] = [Math.max(0, plain - wire), priceOf(from, to) / GB];
+    const costs = price === 0 ? {} : { cost: wire * price, saved_cost: saved * price };
+    const sender = isSent ? server : "";
+    return { from, to, server: sender, wire_bytes: wire, saved_bytes: saved, ...costs, ...NO_LOSSES };
   });
   const losses = LOSS_COUNTS.flatMap((name) =>
     Object.entries({ "": 0, ...ledger[name] }).map(([to, count]) => {
       return { from: region, to, server, ...NO_LOSSES, [name]: count };
     }),
   );
-  return [...(ledger.month === month ? [...sent, ...direct] : []), ...losses];
+  return [...(ledger.month === month ? bytes : []), ...losses];
 }
 
 function ratesOf(region: string, { name: server, sentRates, receivedRates }: Status): Contribution[] {

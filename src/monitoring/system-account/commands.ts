@@ -1,5 +1,5 @@
-// The commands that the server accepts in the system account: kick, lame duck mode and reload. Source:
-// nats-server 2.15, events.go, server.go.
+// The commands that the server accepts in the system account: kick, lame duck mode and reload. Each throws
+// RequestError on failure. Source: nats-server 2.15, events.go, server.go.
 
 import type { Session } from "../../connection/session/session.ts";
 import { clientInfoLine } from "../../router/client/info.ts";
@@ -11,51 +11,44 @@ import { type BodyShape, RequestError, readValues } from "../query/request-body.
 
 const KICK: BodyShape = { outer: "KickClientReq", inner: "KickClientReq", members: { cid: "uint64" } };
 
-/** Each command throws RequestError on failure. */
-export class Commands {
-  constructor(private readonly core: Core) {}
-
-  /** Closes a client or leaf node connection. */
-  kick(payload: Uint8Array): void {
-    const session = this.#named(payload);
-    if (!(session instanceof ClientSession || session instanceof LeafSession)) {
-      throw new RequestError(500, "no such client or leafnode id");
-    }
-    session.close("Kicked");
+/** Closes a client or leaf node connection. */
+export function kick(core: Core, payload: Uint8Array): void {
+  const session = namedSession(core, payload);
+  if (!(session instanceof ClientSession || session instanceof LeafSession)) {
+    throw new RequestError(500, "no such client or leafnode id");
   }
+  session.close("Kicked");
+}
 
-  /**
-   * Asks the client named in the body to reconnect to another server. Without a body, the whole server enters
-   * lame duck mode; nats-server does nothing in that case.
-   */
-  lameDuck(payload: Uint8Array): void {
-    const { core } = this;
-    if (payload.length === 0) {
-      this.#control().lameDuck();
-      return;
-    }
-    const session = this.#named(payload);
-    if (!(session instanceof ClientSession) || session.account === 0) {
-      throw new RequestError(500, "no such client id");
-    }
-    session.egress.text(clientInfoLine(core.clients.options(session.webSocket), session, { ldm: true }));
+/**
+ * Asks the client named in the body to reconnect to another server. Without a body, the whole server enters
+ * lame duck mode; nats-server does nothing in that case.
+ */
+export function lameDuck(core: Core, payload: Uint8Array): void {
+  if (payload.length === 0) {
+    controlOf(core).lameDuck();
+    return;
   }
+  const session = namedSession(core, payload);
+  if (!(session instanceof ClientSession) || session.account === 0) {
+    throw new RequestError(500, "no such client id");
+  }
+  session.egress.text(clientInfoLine(core.clients.options(session.webSocket), session, { ldm: true }));
+}
 
-  reload(): Promise<void> {
-    const reloaded = this.#control().reload();
-    return reloaded.then((why) => {
-      if (why !== null) throw new RequestError(500, why);
-    });
-  }
+export function reload(core: Core): Promise<void> {
+  const reloaded = controlOf(core).reload();
+  return reloaded.then((why) => {
+    if (why !== null) throw new RequestError(500, why);
+  });
+}
 
-  #control(): ServerCommands {
-    const { control } = this.core.environment;
-    if (control === undefined) throw new RequestError(500, "not available here");
-    return control;
-  }
+function controlOf({ environment: { control } }: Core): ServerCommands {
+  if (control === undefined) throw new RequestError(500, "not available here");
+  return control;
+}
 
-  #named(payload: Uint8Array): Session | undefined {
-    const session = this.core.sessions.get((readValues(payload, KICK).get("cid") as number | undefined) ?? 0);
-    return session?.closing === null ? session : undefined;
-  }
+function namedSession({ sessions }: Core, payload: Uint8Array): Session | undefined {
+  const session = sessions.get((readValues(payload, KICK).get("cid") as number | undefined) ?? 0);
+  return session?.closing === null ? session : undefined;
 }

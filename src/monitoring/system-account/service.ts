@@ -17,7 +17,7 @@ import { inOneStep, type Sliced } from "../query/slices.ts";
 import type { MonitorListener, RouterSource } from "../query/source.ts";
 import { TimeBudget } from "../query/time-budget.ts";
 import { type MonitorRequest, REQUESTS } from "../requests.ts";
-import { Commands } from "./commands.ts";
+import { kick, lameDuck, reload } from "./commands.ts";
 import { ConnectionEvents } from "./events.ts";
 import { countSubscribers, requestedAccount, userInfo } from "./lookups.ts";
 import type { SystemOptions } from "./options.ts";
@@ -34,7 +34,6 @@ export class SystemService {
   readonly #others: OtherServers;
   readonly #statsz: Statsz;
   readonly #events: ConnectionEvents;
-  readonly #commands: Commands;
 
   constructor(private readonly options: SystemOptions) {
     const { source } = options;
@@ -43,7 +42,6 @@ export class SystemService {
     this.#others = new OtherServers(this.#server.id);
     this.#statsz = new Statsz(options, this.#server, this.#others);
     this.#events = new ConnectionEvents(options, this.#server);
-    this.#commands = new Commands(core);
     for (const request of REQUESTS) this.#subscribeEndpoint(request);
     this.#subscribeServerRequests();
     this.#subscribeAccountRequests();
@@ -109,9 +107,9 @@ export class SystemService {
     system.subscribe("$SYS.REQ.SERVER.PING", statsz);
     const command = (name: string, run: RunCommand): void =>
       system.subscribe(`$SYS.REQ.SERVER.${id}.${name}`, (message) => void this.#runCommand(message, run));
-    command("KICK", (payload) => this.#commands.kick(payload));
-    command("LDM", (payload) => this.#commands.lameDuck(payload));
-    command("RELOAD", () => this.#commands.reload());
+    command("KICK", (payload) => kick(source.core, payload));
+    command("LDM", (payload) => lameDuck(source.core, payload));
+    command("RELOAD", () => reload(source.core));
   }
 
   #subscribeAccountRequests(): void {

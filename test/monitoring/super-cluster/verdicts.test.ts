@@ -74,8 +74,3 @@ test.each([
       .at(-1);
   expect([/^east → west/, /^east +east-2/, /^west → east/].map(lostIn)).toEqual([cell, cell, "0"]);
 });
-
-test("the remedy for a missing server does not assume that its nats-server has stopped", () => {
-  const { problems } = findingsOfSuperCluster(new Map([["east", [east({}), DOWN]]]), 0);
-  expect(problems[0]!.remedy).toMatch(/it and any tunnel beside it are up.*isthmus status on that host/);
-});

@@ -1,6 +1,6 @@
 // The shape of /routez.
 
-import type { ConnectionFields, ResponseHead, SubjectFields, WireFields } from "./parts.ts";
+import type { ConnectionFields, RemoteFields, ResponseHead, SubjectFields, WireFields } from "./parts.ts";
 
 export interface Routez extends ResponseHead {
   readonly server_name: string;
@@ -23,12 +23,9 @@ export interface RouteConnection extends ConnectionFields, WireFields, SubjectFi
 }
 
 /** A configured or discovered server that this server dials. */
-export interface RouteRemoteInfo {
+export interface RouteRemoteInfo
+  extends Pick<RemoteFields, "reason" | "down_since" | "last_error" | "next_attempt"> {
   readonly url: string;
   readonly configured: boolean;
   readonly state: "waiting" | "dialing" | "connected" | "joined" | "itself";
-  readonly reason?: string;
-  readonly down_since?: string;
-  readonly last_error?: string;
-  readonly next_attempt?: string;
 }

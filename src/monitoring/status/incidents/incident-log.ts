@@ -73,10 +73,8 @@ export class IncidentLog {
 
   /** Records a loss. If outages overlap, as those of several connections do, the overlap counts once. */
   add({ about, cause, at, gapSince = at, messages, accounts = [], peers }: LossEvent): void {
-    const [since, end] = [gapSince, at].map((time) => Math.round(dateOf(this.clock, time))) as [
-      Millis,
-      Millis,
-    ];
+    const since = Math.round(dateOf(this.clock, gapSince));
+    const end = Math.round(dateOf(this.clock, at));
     const names = readIncident({ server: this.server, about, accounts, peers });
     const last = this.#latest(names, end);
     const gapEnd = (last && this.#gapEnds.get(last)) ?? 0;

@@ -6,7 +6,7 @@ import { KEPT_TEXT_MAX } from "../../../lib/limits.ts";
 import { type Incident, readIncidents } from "../../../protocol/incident.ts";
 import { countOf, listOf } from "../../../protocol/report-fields.ts";
 import { INCIDENTS_MAX } from "./incident-log.ts";
-import type { Duty } from "./incidents.ts";
+import type { PreviousRun } from "./incidents.ts";
 
 const FORMAT = "isthmus-state-1";
 
@@ -16,11 +16,9 @@ export const STATE_BYTES_MAX = 4 * 1024 * 1024;
 /** Maximum total size of the usage rows, enough for about 10,000. Further rows are not saved. */
 const USAGE_BYTES_MAX = 1024 * 1024;
 
-export interface SavedState {
+export interface SavedState extends Pick<PreviousRun, "duty" | "hasStopped"> {
   /** The configured names of the server that wrote the file. */
   readonly owner: string;
-  readonly duty: Duty;
-  readonly hasStopped: boolean;
   readonly incidents: readonly Incident[];
   readonly usage: Iterable<UsageRow>;
   /** Only a tunnel saves these two fields. They are parsed in src/monitoring/super-cluster. */

@@ -1,7 +1,6 @@
 // Finds problems in a sidecar's cluster: account and JetStream settings that work differently across sidecars
 // than across nats-server's gateways.
 
-import { InterestKind } from "../../../connection/session/kind.ts";
 import { bytesOf } from "../../../lib/bytes.ts";
 import { printableName } from "../../../lib/printable.ts";
 import { regionOf } from "../../../lib/region-name.ts";
@@ -11,6 +10,7 @@ import type { ClusterImport } from "../../../router/leaf/import-rule.ts";
 import { forwardsAsSpoke } from "../../../router/sidecar/cluster-account.ts";
 import { trafficBlockedBy } from "../../../router/sidecar/inspector/wide-imports.ts";
 import type { Core } from "../../../server/router-core.ts";
+import { subscribes } from "./jetstream.ts";
 import type { Found } from "./kinds.ts";
 import { outageOf } from "./links.ts";
 
@@ -39,18 +39,10 @@ function* importsUnknown(core: Core): Iterable<Found> {
   for (const each of accounts) {
     const { name: account, error, session } = each;
     if (error === null || session === null) continue;
-    const cause = core.inspector.isCutOff(each)
-      ? {
-          code: "Cluster Partitioned",
-          reason: `"${session.peer.serverName}" does not respond over the routes`,
-        }
-      : { reason: error };
-    yield {
-      kind: "imports unknown",
-      account,
-      ...cause,
-      reason: `its imports cannot be read: ${cause.reason}`,
-    };
+    const isCutOff = core.inspector.isCutOff(each);
+    const why = isCutOff ? `"${session.peer.serverName}" does not respond over the routes` : error;
+    const code = isCutOff ? { code: "Cluster Partitioned" } : {};
+    yield { kind: "imports unknown", account, ...code, reason: `its imports cannot be read: ${why}` };
   }
 }
 
@@ -118,15 +110,14 @@ const API_INFO = bytesOf("INFO");
 /** Finds regions with the same JetStream domain as our cluster. A cluster with a domain has interest in
  *  `$JS.<domain>.API.INFO`. Interest is never advertised back to the region that it came from. So if another
  *  region advertises that subject for our domain, that region uses the same domain itself. */
-function* equalDomains({ failover, store, outbounds }: Core): Iterable<Found> {
+function* equalDomains(core: Core): Iterable<Found> {
   const regions = new Map<string, string>();
-  for (const { account, peer } of failover.hubs.keys()) {
+  for (const { account, peer } of core.failover.hubs.keys()) {
     if (peer.ownApi.length === 0) continue;
     const buf = Buffer.concat([peer.ownApi, API_INFO]);
-    if (store.count(account, buf, 0, buf.length, 0, COLUMNS.region) === 0) continue;
-    const key = { account, buf, from: 0, to: buf.length, queue: 0, holder: InterestKind.Gateway };
-    for (const { id: owner, gateway } of outbounds)
-      if (store.find({ ...key, owner }) !== 0) regions.set(regionOf(gateway), buf.toString().split(".")[1]!);
+    if (core.store.count(account, buf, 0, buf.length, 0, COLUMNS.region) === 0) continue;
+    for (const { gateway } of core.outbounds.filter((session) => subscribes(core, session, account, buf)))
+      regions.set(regionOf(gateway), buf.toString().split(".")[1]!);
   }
   for (const [about, domain] of regions) {
     const reason = `${about} has the JetStream domain "${domain}" too, so neither region reaches the streams of the other`;

@@ -38,7 +38,7 @@ function sharingRegions(core: Core): GatewayOutbound[] {
   );
 }
 
-function subscribes(
+export function subscribes(
   { store }: Core,
   { id: owner }: GatewayOutbound,
   account: number,

@@ -152,8 +152,7 @@ export class Interval implements TrafficMeter {
   #add(gateway: string, links: Map<string, LinkCounts>): LinkCounts {
     const direction = links === this.#outbound ? "outbound" : "inbound";
     const made = new LinkCounts(regionOf(gateway), direction, this.seed, links === this.#direct);
-    const link = this.#links.get(made.key) ?? made;
-    this.#links.set(link.key, link);
+    const link = this.#links.getOrInsert(made.key, made);
     links.set(gateway, link);
     return link;
   }

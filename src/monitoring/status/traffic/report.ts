@@ -6,6 +6,7 @@ import { printable } from "../../../lib/printable.ts";
 import type { AnyCore } from "../../../server/any-core.ts";
 import type { ResponseHead } from "../../api/shapes/parts.ts";
 import {
+  type CountingServer,
   type LinkTraffic,
   type TrafficDirection,
   type TrafficPeriod,
@@ -17,7 +18,6 @@ import {
   type Verdict,
 } from "../../api/shapes/trafficz.ts";
 import { byVerdict, sortedRows, sumOfVolumes, totalsOf } from "../../api/traffic.ts";
-import { countingServerOf } from "./counting-server.ts";
 import type { Bucket, RegionSums, TrafficPeriods } from "./periods.ts";
 import type { Row } from "./row.ts";
 
@@ -70,6 +70,15 @@ export function* trafficOf(
     links: links.sort((a, b) => byText(a.region, b.region) || byText(b.direction, a.direction)),
     totals: totalsOf(rows),
     rows: sortedRows(rows, sort).slice(0, limit),
+  };
+}
+
+/** Identifies the server that counted the traffic. If it is a standby, the active server is named too. */
+export function countingServerOf({ options, pair }: AnyCore): CountingServer {
+  const active = pair?.status.active ?? "";
+  return {
+    server_name: options.client.serverName,
+    ...(active === "" || active === options.gateway?.identity.gateway ? {} : { active: printable(active) }),
   };
 }
 

@@ -22,7 +22,7 @@ import {
   type Trafficz,
 } from "../../api/shapes/trafficz.ts";
 import { subjectKeyOf, sumOfVolumes } from "../../api/traffic.ts";
-import { countingServerOf } from "./counting-server.ts";
+import { countingServerOf } from "./report.ts";
 import {
   anyStricterRule,
   denyLists,
@@ -76,13 +76,8 @@ export function* ruleTrialOf(core: AnyCore, hour: CountedHour, next: NextRules):
   const regions = [...new Set([...dialed.keys(), ...rows.map(({ region }) => region)])].filter(
     (region) => !isOwnRegion(present.identity.gateway, region) && !isRemoved(present, next, region),
   );
-  const result = yield* tryRules(rows, {
-    before: present.rules,
-    after: next.rules,
-    gateways: new Map(regions.map((region) => [region, dialed.get(region) ?? [region]])),
-    exemptAccount: core.regions.exemptAccount,
-    filters: core.filters,
-  });
+  const gateways = new Map(regions.map((region) => [region, dialed.get(region) ?? [region]]));
+  const result = yield* tryRules(rows, changeTo(core, next.rules, gateways));
   const { messages } = sumOfVolumes(Object.values(totals));
   const ofRegion = tunnels === undefined ? {} : { tunnels, missing, without_tunnel };
   return { ...countingServerOf(core), ...ofRegion, enabled, seconds, messages, ...result };
@@ -95,18 +90,16 @@ export function isVisibleTo(
   region: string,
   { region: other, direction, account, pattern, verdict }: TrafficRow,
 ): boolean {
-  const { options, exemptAccount, own } = core.regions;
+  const { options, own } = core.regions;
   // Gateways never forward the messages of a third region.
   if (verdict === "denied" || region === own || (direction === "inbound" && other !== region)) return false;
-  const gateways = new Map([[region, [region]]]);
-  const change = {
-    before: options!.rules,
-    after: options!.rules,
-    gateways,
-    exemptAccount,
-    filters: core.filters,
-  };
+  const change = changeTo(core, options!.rules, new Map([[region, [region]]]));
   return passesAll(pattern, rulesFor({ region, direction: "outbound", account }, change)[0]!.before);
+}
+
+function changeTo(core: AnyCore, after: GatewayRuleOptions, gateways: RuleChange["gateways"]): RuleChange {
+  const { options, exemptAccount } = core.regions;
+  return { before: options!.rules, after, gateways, exemptAccount, filters: core.filters };
 }
 
 /** Predicts which rows the change would stop, and which denied rows it would allow. */
