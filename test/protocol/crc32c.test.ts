@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { crc32c, maskedCrc32c } from "../../src/protocol/s2/crc32c.ts";
+import { WordBuffer } from "../../src/protocol/s2/word-buffer.ts";
 
 const POLYNOMIAL = 0x82f63b78;
 
@@ -24,7 +25,7 @@ test("the checksum equals the vectors of RFC 3720", () => {
     [Buffer.from("123456789"), 0xe3069283],
     [new Uint8Array(0), 0],
   ];
-  for (const [bytes, crc] of cases) expect(crc32c(bytes, 0, bytes.length)).toBe(crc);
+  for (const [bytes, crc] of cases) expect(crc32c(new WordBuffer(bytes), 0, bytes.length)).toBe(crc);
 });
 
 test("any part of a buffer has the same checksum as calculated bit by bit", () => {
@@ -32,7 +33,7 @@ test("any part of a buffer has the same checksum as calculated bit by bit", () =
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), fc.nat(100), (bytes, a, b) => {
       const from = Math.min(a, b, bytes.length);
       const to = Math.min(Math.max(a, b), bytes.length);
-      expect(crc32c(bytes, from, to)).toBe(bitByBit(bytes.subarray(from, to)));
+      expect(crc32c(new WordBuffer(bytes), from, to)).toBe(bitByBit(bytes.subarray(from, to)));
     }),
     { numRuns: 500 },
   );
@@ -40,5 +41,5 @@ test("any part of a buffer has the same checksum as calculated bit by bit", () =
 
 test("the masked checksum is rotated by 15 bits and shifted", () => {
   // The PING of a leaf node connection, and its checksum as sent by nats-server.
-  expect(maskedCrc32c(Buffer.from("PING\r\n"), 0, 6)).toBe(0x24cc90ab);
+  expect(maskedCrc32c(new WordBuffer(Buffer.from("PING\r\n")), 0, 6)).toBe(0x24cc90ab);
 });

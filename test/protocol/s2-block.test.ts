@@ -4,14 +4,24 @@ import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { S2_BLOCK_BYTES_MAX } from "../../src/lib/limits.ts";
 import { decodeBlock, decodedLength } from "../../src/protocol/s2/s2-block.ts";
+import { WordBuffer } from "../../src/protocol/s2/word-buffer.ts";
 import { chunksOf, ELEMENTS, naiveBlock, vectors } from "./s2-support.ts";
 
-/** The output of our decoder for a block; null if the block is invalid. */
+/** The output of our decoder for a block; null if the block is invalid. The decoder copies whole words where
+ *  its buffers have room, so this also checks that room filled with other bytes changes nothing. */
 function ours(block: Uint8Array): Uint8Array | null {
   const length = decodedLength(block, 0, block.length);
   if (length < 0 || length > S2_BLOCK_BYTES_MAX) return null;
-  const out = new Uint8Array(length);
-  return decodeBlock(block, 0, block.length, out, length) ? out : null;
+  const [tight, roomy] = [0, 100].map((roomBytes) => {
+    const input = new Uint8Array(block.length + roomBytes).fill(0x01);
+    input.set(block);
+    const out = new Uint8Array(length + roomBytes).fill(0xa5);
+    return decodeBlock(new WordBuffer(input), 0, block.length, new WordBuffer(out), length)
+      ? out.subarray(0, length)
+      : null;
+  });
+  expect(roomy).toEqual(tight!);
+  return tight!;
 }
 
 function varint(value: number): number[] {
@@ -103,7 +113,15 @@ test("a length may have leading zeros in its varint", () => {
 });
 
 test("bytes after the block are not read", () => {
-  expect(decodeBlock(Uint8Array.of(4, 0x0c, 0x61, 0x62, 0x63, 0x64), 0, 4, new Uint8Array(4), 4)).toBe(false);
+  expect(
+    decodeBlock(
+      new WordBuffer(Uint8Array.of(4, 0x0c, 0x61, 0x62, 0x63, 0x64)),
+      0,
+      4,
+      new WordBuffer(new Uint8Array(4)),
+      4,
+    ),
+  ).toBe(false);
   expect(decodedLength(Uint8Array.of(0x80, 0x01), 0, 1)).toBe(-1);
 });
 

@@ -6,6 +6,7 @@ import { S2_BLOCK_BYTES_MAX, S2_FEED_BYTES_MAX } from "../../src/lib/limits.ts";
 import { maskedCrc32c } from "../../src/protocol/s2/crc32c.ts";
 import { S2Buffers } from "../../src/protocol/s2/s2-buffers.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
+import { WordBuffer } from "../../src/protocol/s2/word-buffer.ts";
 import { anyCuts, byteByByte, cutAt, everyCut, inChunksOf, joined } from "../support/bytes.ts";
 import { chunk, chunksOf, decodeAll, sha256, vector, vectors } from "./s2-support.ts";
 
@@ -18,7 +19,7 @@ function whole(): S2Decoder {
 
 /** A checksum as stored in a chunk. */
 function checksum(plain: Uint8Array): number[] {
-  const masked = maskedCrc32c(plain, 0, plain.length);
+  const masked = maskedCrc32c(new WordBuffer(plain), 0, plain.length);
   return [masked & 0xff, (masked >>> 8) & 0xff, (masked >>> 16) & 0xff, masked >>> 24];
 }
 
@@ -228,8 +229,8 @@ test("a callback that stops the decoder gets no more output, not even of the sam
   });
 });
 
-test("a complete uncompressed chunk is returned without a copy", () => {
-  const stream = joined([S2, stored(Buffer.from("hello"))]);
+test("a large uncompressed chunk that arrives whole is returned without a copy", () => {
+  const stream = joined([S2, stored(Buffer.alloc(5_000, "hello"))]);
   const seen: ArrayBufferLike[] = [];
   whole().feed(stream, (plain) => seen.push(plain.buffer));
   expect(seen).toEqual([stream.buffer]);
@@ -262,4 +263,11 @@ test("the output of one call is limited, but not that of several calls", () => {
   expect(decoder.feed(joined(new Array<Uint8Array>(count + 1).fill(block)), sink)).toContain(
     "after decompression",
   );
+});
+
+test("small chunks are decoded without a view of the buffer in which they arrive", () => {
+  const read = Buffer.concat([S2, stored(new Uint8Array(600)), zeros(70_000)]);
+  Object.defineProperties(read, { buffer: { value: null }, subarray: { value: null } });
+  const { plain, reason } = decodeAll(whole(), [read]);
+  expect([reason, Buffer.compare(plain, Buffer.alloc(70_600))]).toEqual([null, 0]);
 });

@@ -1,6 +1,6 @@
 // The decoder reads what the encoder writes, at every level, and the output never exceeds its maximum size.
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import fc from "fast-check";
 import { S2_BLOCK_BYTES } from "../../src/lib/limits.ts";
 import { maskedCrc32c } from "../../src/protocol/s2/crc32c.ts";
@@ -8,6 +8,8 @@ import { S2Compressor } from "../../src/protocol/s2/s2-compressor.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
 import type { S2Level } from "../../src/protocol/s2/s2-encoder.ts";
 import { S2Encoder } from "../../src/protocol/s2/s2-encoder.ts";
+import { snappy } from "../../src/protocol/s2/snappy.ts";
+import { WordBuffer } from "../../src/protocol/s2/word-buffer.ts";
 import { joined } from "../support/bytes.ts";
 import { chunksOf, decodeAll, naiveBlock, vector } from "./s2-support.ts";
 
@@ -168,11 +170,42 @@ test("output of several blocks is compressed once for all connections", () => {
   for (const at of first.keys()) expect(second[at]).toBe(first[at]!);
 });
 
+test("a compressed block is freed when it is no longer remembered", () => {
+  const compressor = new S2Compressor();
+  const blocks = [..."abcdef"].map((letter) => compressor.blockOf(Buffer.alloc(500, letter)).compressed!);
+  expect(blocks.map(({ length }) => length > 0)).toEqual([false, false, true, true, true, true]);
+});
+
+test("the native module is not called for a small block without repetitions", () => {
+  using compress = spyOn(require("@napi-rs/snappy"), "compressSync");
+  const compressor = new S2Compressor();
+  const line = (seq: number) => `LMSG _INBOX.k3Vq8ZpT1mXw 27\r\n{"stream":"ORDERS","seq":${seq}}\r\n`;
+  for (const seq of [1, 2]) expect(compressor.blockOf(Buffer.from(line(seq))).compressed).toBeNull();
+  expect(compress).not.toHaveBeenCalled();
+  expect(compressor.blockOf(Buffer.from(line(1) + line(2))).compressed).not.toBeNull();
+  expect(compress).toHaveBeenCalledTimes(1);
+});
+
+test("a small block is at most a few bytes longer than Snappy would make it", () => {
+  const compress = snappy();
+  if (compress instanceof Error) throw compress;
+  const traffic = plainOf("flushes");
+  const compressor = new S2Compressor();
+  fc.assert(
+    fc.property(fc.nat(traffic.length - 300), fc.integer({ min: 1, max: 300 }), (from, length) => {
+      const plain = traffic.subarray(from, from + length);
+      const sent = compressor.blockOf(plain).compressed ?? plain;
+      expect(sent.length - compress(plain).length).toBeLessThanOrEqual(16);
+    }),
+    { numRuns: 2_000 },
+  );
+});
+
 test("a block with the same length and checksum as the previous one is not mistaken for it", () => {
   const [one, other] = [Buffer.alloc(500, "a"), Buffer.alloc(500, "a")];
   // Adding the CRC-32C polynomial to any bytes leaves their checksum unchanged.
   for (const [at, byte] of [0xf1, 0x76, 0xec, 0x05, 0x01].entries()) other[400 + at]! ^= byte;
-  expect(maskedCrc32c(other, 0, 500)).toBe(maskedCrc32c(one, 0, 500));
+  expect(maskedCrc32c(new WordBuffer(other), 0, 500)).toBe(maskedCrc32c(new WordBuffer(one), 0, 500));
   const compressor = new S2Compressor();
   for (const plain of [one, other])
     expect(Buffer.compare(decoded(encoded(new S2Encoder("s2_fast", compressor), plain)), plain)).toBe(0);

@@ -5,6 +5,7 @@ import fc from "fast-check";
 import { S2_BLOCK_BYTES_MAX } from "../../src/lib/limits.ts";
 import { decodeBlock, decodedLength } from "../../src/protocol/s2/s2-block.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
+import { WordBuffer } from "../../src/protocol/s2/word-buffer.ts";
 import { anyCuts, cutAt } from "../support/bytes.ts";
 import { chunksOf, decodeAll, naiveBlock, vector } from "./s2-support.ts";
 
@@ -111,15 +112,18 @@ test("the decoder and a naive one accept the same blocks and give the same outpu
       flips,
       cuts,
       fc.nat(1),
-      (block, bits, [ahead, behind], isFlipped) => {
+      fc.nat(100),
+      (block, bits, [ahead, behind], isFlipped, roomBytes) => {
         const to = block.length - behind;
         const damaged = isFlipped === 1 ? flipped(block, bits) : block;
         const from = Math.min(ahead, to);
         const length = decodedLength(damaged, from, to);
         if (length < 0 || length > S2_BLOCK_BYTES_MAX) return;
         const expected = naiveBlock(damaged.subarray(from, to));
-        const out = new Uint8Array(length);
-        const plain = decodeBlock(damaged, from, to, out, length) ? out : null;
+        const out = new Uint8Array(length + roomBytes).fill(0xa5);
+        const plain = decodeBlock(new WordBuffer(damaged), from, to, new WordBuffer(out), length)
+          ? out.subarray(0, length)
+          : null;
         expect(plain === null).toBe(expected === null);
         if (plain !== null) expect(Buffer.compare(plain, expected!)).toBe(0);
         else refused++;

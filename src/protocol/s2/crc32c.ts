@@ -3,6 +3,8 @@
 // No lookup waits for the previous word, so this takes half the time of the usual slicing-by-8 algorithm.
 // Source: leafnode.md §9.3.
 
+import type { WordBuffer } from "./word-buffer.ts";
+
 /** The polynomial 0x1EDC6F41 with its bits reversed. */
 const POLYNOMIAL = 0x82f63b78;
 const MASK_DELTA = 0xa282ead8;
@@ -19,12 +21,12 @@ const STEP_LOW = makeTable(LOW_BITS, STEP_BYTES);
 const STEP_MIDDLE = makeTable(LOW_BITS, STEP_BYTES, LOW_BITS);
 const STEP_HIGH = makeTable(32 - HIGH_SHIFT, STEP_BYTES, HIGH_SHIFT);
 
-/** Returns the checksum of buf[from, to), 0 … 2^32 - 1. */
-export function crc32c(buf: Uint8Array, from: number, to: number): number {
+/** @hot Returns the checksum of buf[from, to), 0 … 2^32 - 1. */
+export function crc32c(buf: WordBuffer, from: number, to: number): number {
+  const { bytes, words: view } = buf;
   let crc = -1;
   let i = from;
   if (to - from >= 2 * STEP_BYTES) {
-    const view = new DataView(buf.buffer, buf.byteOffset, to);
     let first = crc;
     let second = 0;
     let third = 0;
@@ -42,13 +44,13 @@ export function crc32c(buf: Uint8Array, from: number, to: number): number {
     crc = word(crc ^ fourth ^ view.getInt32(i + 12, true));
     i += STEP_BYTES;
   }
-  for (; i < to; i++) crc = (crc >>> 8) ^ BYTE_TABLE[(crc ^ buf[i]!) & 0xff]!;
+  for (; i < to; i++) crc = (crc >>> 8) ^ BYTE_TABLE[(crc ^ bytes[i]!) & 0xff]!;
   return ~crc >>> 0;
 }
 
 /** @hot Returns the checksum as a chunk stores it: rotated and with a constant added, so that checksums of
  *  data that contains checksums stay useful. */
-export function maskedCrc32c(buf: Uint8Array, from: number, to: number): number {
+export function maskedCrc32c(buf: WordBuffer, from: number, to: number): number {
   const crc = crc32c(buf, from, to);
   return (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0;
 }

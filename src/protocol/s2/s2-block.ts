@@ -1,6 +1,9 @@
 // Decoder for one S2 block: literals, copies and repeats. Snappy blocks are S2 blocks without repeats.
 // Source: leafnode.md §9.4.
 
+import { copyBytes } from "../../lib/bytes.ts";
+import type { WordBuffer } from "./word-buffer.ts";
+
 const VARINT_BYTES_MAX = 5;
 const UINT32_MAX = 0xffffffff;
 
@@ -14,8 +17,8 @@ const SHORT_LITERAL_MAX = 60;
 /** Below this many bytes a loop is faster than a call into the runtime. */
 const LOOP_BYTES = 32;
 const WORD_BYTES = 4;
-/** While input and output both have more than this many bytes left, a short literal or copy cannot overrun
- *  either, even when it is copied word by word. */
+/** While both buffers have more than this many bytes left, a short literal or copy cannot overrun either,
+ *  even when it is copied word by word. */
 const MARGIN_BYTES = 72;
 
 const COPY_LENGTH_MAX = 64;
@@ -43,26 +46,27 @@ export function decodedLength(block: Uint8Array, from: number, to: number): numb
 }
 
 /**
- * Decodes block[from, to) to out[0, length). `length` is the result of decodedLength, and out must have
- * room for it. Returns false when the block is invalid: an element is incomplete, reaches before the start or
- * past the length, or the total differs from the length. The contents of out[0, length) are then undefined.
+ * @hot Decodes the block input[from, to) to output[0, length), and may overwrite the bytes after that.
+ * `length` is the result of decodedLength, and the output must have room for it. Returns false when the block
+ * is invalid: an element is incomplete, reaches before the start or past the length, or the total differs
+ * from the length. The contents of the output are then undefined.
  */
 export function decodeBlock(
-  block: Uint8Array,
+  input: WordBuffer,
   from: number,
   to: number,
-  out: Uint8Array,
+  output: WordBuffer,
   length: number,
 ): boolean {
+  const { bytes: block, words: src } = input;
+  const { bytes: out, words: dst } = output;
   let s = from;
   while (block[s]! >= 0x80) s++;
   s++;
   let d = 0;
   let offset = 0;
-  const src = new DataView(block.buffer, block.byteOffset, to);
-  const dst = new DataView(out.buffer, out.byteOffset, length);
-  const lastIn = to - MARGIN_BYTES;
-  const lastOut = length - MARGIN_BYTES;
+  const lastIn = block.length - MARGIN_BYTES;
+  const lastOut = out.length - MARGIN_BYTES;
   while (s < to) {
     const isInside = s < lastIn && d < lastOut;
     const tag = block[s]!;
@@ -80,7 +84,7 @@ export function decodeBlock(
       if (size > to - s || size > length - d) return false;
       if (isShort) {
         for (let i = 0; i < size; i += WORD_BYTES) dst.setInt32(d + i, src.getInt32(s + i, true), true);
-      } else out.set(block.subarray(s, s + size), d);
+      } else copyBytes(block, s, s + size, out, d);
       s += size;
       d += size;
       continue;

@@ -1,23 +1,28 @@
-// Manages the S2 decoders' memory: a pool of buffers for incomplete chunks, and one buffer for the decoded
-// block. Any number of connections can share them, because a connection holds a buffer only while it waits
-// for the rest of a chunk.
+// Manages the S2 decoders' memory: a pool of buffers for incomplete chunks, one buffer for a small chunk, and
+// one for the decoded block. Any number of connections can share them, because a connection holds a buffer
+// only while it waits for the rest of a chunk.
 
 import { S2_STOCK_BYTES } from "../../lib/limits.ts";
+import { WordBuffer } from "./word-buffer.ts";
 
 const SMALLEST_SHIFT = 12;
 const SIZE_COUNT = 12;
+/** Up to this size, copying a chunk takes less time than creating the first view of a socket's buffer. */
+const SMALL_CHUNK_BYTES = 4_096;
 /** Whenever this many buffers have been returned to the pool, buffers of sizes that were not requested since
  *  the last sweep are released. */
 const RETURNS_PER_SWEEP = 256;
 
 /** Buffer sizes are powers of two from 4 KiB to 8 MiB. The pool keeps at most two of each size. */
 export class S2Buffers {
+  /** Holds the body of a small chunk while it is decoded. */
+  readonly input = new WordBuffer(new Uint8Array(SMALL_CHUNK_BYTES));
   readonly #first: (Uint8Array | null)[] = new Array(SIZE_COUNT).fill(null);
   readonly #second: (Uint8Array | null)[] = new Array(SIZE_COUNT).fill(null);
   readonly #asked = new Uint8Array(SIZE_COUNT);
   #returns = 0;
   #waiting = 0;
-  #output = new Uint8Array(0);
+  #output = new WordBuffer(new Uint8Array(0));
 
   /** The pool keeps at most `stockBytes` bytes; further buffers are left to the garbage collector. */
   constructor(private readonly stockBytes: number = S2_STOCK_BYTES) {}
@@ -29,8 +34,9 @@ export class S2Buffers {
 
   /** Returns the buffer for a decoded block of `bytes` bytes, valid until the next call. It grows to the
    *  largest block, rounded up to a power of two. */
-  output(bytes: number): Uint8Array {
-    if (this.#output.length < bytes) this.#output = new Uint8Array(1 << (sizeOf(bytes) + SMALLEST_SHIFT));
+  output(bytes: number): WordBuffer {
+    if (this.#output.bytes.length < bytes)
+      this.#output = new WordBuffer(new Uint8Array(1 << (sizeOf(bytes) + SMALLEST_SHIFT)));
     return this.#output;
   }
 

@@ -1,7 +1,8 @@
 // Loads the native Snappy module, which compresses our S2 blocks. A Snappy block is a valid S2 block that has
 // no repeats and looks back at most 64 KiB. Source: leafnode.md §9.5.
 
-/** Returns one Snappy block in a new buffer. */
+/** Returns one Snappy block in a new buffer of its own. Free it with freeBytes(), or each call takes new
+ *  memory until the garbage collector runs. */
 type Compress = (plain: Uint8Array) => Uint8Array;
 
 /** Returns the compressor, or the error from loading it. Loading can fail because a compiled executable must
