@@ -30,7 +30,10 @@ export class SimulatedProcess implements Clock, Sockets {
   /** The last time in which it ran no code, which may not be over. */
   frozenSince: Millis = 0;
   frozenUntil: Millis = 0;
-  /** What waits for the frozen process, by its socket; null: it runs. */
+  /** The start and the length of each sleep that the server itself has asked for. */
+  readonly sleeps: { readonly at: Millis; readonly millis: Millis }[] = [];
+  #resumesAt: Millis = 0;
+  /** What waits for the frozen or sleeping process, by its socket; null: it runs. */
   #backlog: Map<SimulatedSocket | null, (() => void)[]> | null = null;
   #hasEnded = false;
   /** By descriptor. As on a real system, a new socket gets the lowest free one. */
@@ -70,12 +73,24 @@ export class SimulatedProcess implements Clock, Sockets {
 
   /** Runs no code for this time. The system still accepts connections and bytes. */
   freeze(millis: Millis): void {
+    const now = this.world.clock.now();
+    if (this.#backlog === null || now > this.frozenUntil) this.frozenSince = now;
+    this.frozenUntil = Math.max(this.frozenUntil, now + millis);
+    this.#suspend(millis);
+  }
+
+  /** Unlike a freeze, a sleep excuses nothing. */
+  sleep(millis: Millis): void {
+    this.sleeps.push({ at: this.world.clock.now(), millis });
+    this.#suspend(millis / this.clockError.rate);
+  }
+
+  #suspend(millis: Millis): void {
     const { clock } = this.world;
-    this.frozenUntil = Math.max(this.frozenUntil, clock.now() + millis);
-    if (this.#backlog === null) this.frozenSince = clock.now();
+    this.#resumesAt = Math.max(this.#resumesAt, clock.now() + millis);
     this.#backlog ??= new Map();
-    clock.at(this.frozenUntil, () => {
-      if (this.#backlog === null || clock.now() < this.frozenUntil) return;
+    clock.at(this.#resumesAt, () => {
+      if (this.#backlog === null || clock.now() < this.#resumesAt) return;
       const sources = [...this.#backlog.values()];
       this.#backlog = null;
       // The event loop does not know which socket or timer was ready first.

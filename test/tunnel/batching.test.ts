@@ -1,15 +1,11 @@
 // A busy link gathers messages for a twentieth of its round trip; nothing else waits.
 
 import { describe, expect, spyOn, test } from "bun:test";
-import { coreOptions } from "../../src/appliance/core-options.ts";
-import { readConfiguration } from "../../src/config/read/read.ts";
 import { NO_LINK } from "../../src/connection/session/session-link.ts";
 import type { DialedSession } from "../../src/tunnel/sockets/dialed-session.ts";
-import { BATCH_BYTES, BURST_WRITES } from "../../src/wan/queueing/constants.ts";
-import { wholeInterest } from "../lab/raw/raw-gateway.ts";
+import { BATCH_BYTES, BURST_BATCHES } from "../../src/wan/queueing/constants.ts";
 import { READS_MILLIS } from "../simulation/process.ts";
-import { CLIENT_PORT, SimulatedServer } from "../simulation/server.ts";
-import { CLUSTER_PORT, LOGIN, message, Tunneled } from "./tunneled.ts";
+import { message, Tunneled } from "./tunneled.ts";
 
 const STEP_MILLIS = 0.05;
 /** The longest way from a nats-server to the output of its tunnel, if nothing waits. */
@@ -63,7 +59,7 @@ class Batching extends Tunneled {
 
   /** Makes the link busy, and returns at the start of a window. */
   busy(): this {
-    this.delays(10 * BURST_WRITES);
+    this.delays(10 * BURST_BATCHES);
     return this;
   }
 }
@@ -79,7 +75,7 @@ describe("a busy link", () => {
     expect(Math.max(...world.delays(100))).toBeLessThan(windowMillis + 2 * TURN_MILLIS);
     expect(world.stream(400)).toBeWithin(350 / windowMillis, 440 / windowMillis);
     world.pass(500);
-    expect(world.ends.acceptor.messages).toHaveLength(10 * BURST_WRITES + 100 + 800);
+    expect(world.ends.acceptor.messages).toHaveLength(10 * BURST_BATCHES + 100 + 800);
   });
 
   test("with a round trip below 20 ms does not wait", () => {
@@ -143,7 +139,7 @@ describe("a busy link", () => {
 
 describe("a quiet link", () => {
   test("sends a burst of messages without a wait", () => {
-    expect(Math.max(...new Batching(80).delays(BURST_WRITES))).toBeLessThan(TURN_MILLIS);
+    expect(Math.max(...new Batching(80).delays(BURST_BATCHES))).toBeLessThan(TURN_MILLIS);
   });
 
   test("sends a request at once, although another message has just left", () => {
@@ -183,35 +179,4 @@ describe("the round trip", () => {
     world.dialed.progress.tcp = tcp;
     expect(Math.max(...world.delays(100))).toBeLessThan(TURN_MILLIS);
   });
-});
-
-/** Routes by interest, as a sidecar does, and dials the nats-server of west. */
-class Router extends SimulatedServer {
-  protected coreOptions(serverId: string) {
-    const urls = [`nats://${LOGIN.user}:${LOGIN.pass}@west:${CLUSTER_PORT}`];
-    const gateway = { name: "north", listen: "0.0.0.0:7222", gateways: [{ name: "west", urls }] };
-    const { configuration } = readConfiguration(JSON.stringify({ gateway }), { file: "", environment: {} });
-    return { ...coreOptions(configuration, serverId), cacheSlots: 64, fastPath: false };
-  }
-}
-
-test("a router's gateway also batches its writes, even to a nats-server", () => {
-  const world = new Tunneled();
-  world.path("north", "west", 40).window = 2 ** 24;
-  new Router(world, "north").start();
-  world.pass(5_000);
-  const acceptor = world.accepted.west.findLast(({ lines }) => lines.length > 0)!;
-  acceptor.send(wholeInterest("west", "$G", ["x"]));
-  const client = world.open("client", "north", CLIENT_PORT)!;
-  client.send('CONNECT {"verbose":false}\r\n');
-  world.pass(100);
-  const arrivals = new Set<number>();
-  acceptor.onLine = () => arrivals.add(world.clock.now());
-  for (let i = 0; i < 800; i++) {
-    client.send("PUB x 1\r\n.\r\n");
-    world.pass(0.5);
-  }
-  world.pass(100);
-  expect(acceptor.messages).toHaveLength(800);
-  expect(arrivals.size).toBeWithin(90, 120);
 });

@@ -36,7 +36,7 @@ export const OTHER_KEYS: UnsupportedKeys = {
   no_sublist_cache: CACHE,
   no_fast_producer_stall: ignored(
     "a publisher never waits for a subscriber to read, only for Isthmus " +
-      "to compress or write its messages, up to 40 ms after each read",
+      "to compress or write its messages, up to 40 ms of CPU time after each read",
     true,
   ),
   max_connect_line: {

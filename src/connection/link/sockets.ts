@@ -2,6 +2,7 @@
 // this interface and the clock, and runs the rest of the network code unchanged.
 
 import type { Socket, TCPSocketConnectOptions, TCPSocketListener, TCPSocketListenOptions } from "bun";
+import type { Millis } from "../../lib/clock.ts";
 import { SocketOptions } from "../linux/socket-options.ts";
 import { bindAddress } from "../net/bind-address.ts";
 import type { Link } from "./link.ts";
@@ -19,7 +20,11 @@ export interface Sockets {
   openOptions(): TcpOptions | null;
   /** Calls `act` after all ready sockets were read, which is the end of the turn. */
   afterReads(act: () => void): void;
+  /** Runs no code for this time, which may be a fraction of a millisecond. Input waits in the sockets. */
+  sleep(millis: Millis): void;
 }
+
+const NEVER_NOTIFIED = new Int32Array(new SharedArrayBuffer(4));
 
 export const SYSTEM_SOCKETS: Sockets = {
   listen: (options) => Bun.listen({ ...options, hostname: bindAddress(options.hostname) }),
@@ -27,4 +32,5 @@ export const SYSTEM_SOCKETS: Sockets = {
   lookup: sharedLookup(),
   openOptions: SocketOptions.open,
   afterReads: (act) => void setImmediate(act),
+  sleep: (millis) => void Atomics.wait(NEVER_NOTIFIED, 0, 0, millis),
 };

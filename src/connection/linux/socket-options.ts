@@ -33,6 +33,8 @@ export interface TcpInfo {
   /** Segments that were sent and are not acknowledged yet. */
   readonly unacknowledgedSegments: number;
   readonly unsentBytes: number;
+  /** The rate at which the congestion control would send, which is usually above the link's rate. */
+  readonly pacingBytesPerSecond: number;
   readonly acknowledgedBytes: number;
   readonly sentBytes: number;
   readonly retransmittedBytes: number;
@@ -117,6 +119,7 @@ export class SocketOptions {
     return {
       unacknowledgedSegments: u32(24),
       unsentBytes: u32(144),
+      pacingBytesPerSecond: u64(104),
       acknowledgedBytes: u64(120),
       sentBytes: u64(200),
       retransmittedBytes: u64(208),

@@ -1,7 +1,7 @@
 // Tracks the links that have deferred input, and decides in which order they process it.
 // connection/link/input-budget.ts explains turns and their time limit.
 
-import type { Millis } from "../../lib/clock.ts";
+import { cpuMillisOf, type Millis } from "../../lib/clock.ts";
 import { TurnQueue } from "../../wan/queueing/turn-queue.ts";
 import { FIRST_CHUNK_BYTES } from "../link/deferred-input.ts";
 import { INPUT_MILLIS } from "../link/input-budget.ts";
@@ -14,13 +14,14 @@ const READ_MILLIS: Millis = 2;
 
 /** Maximum time for which a sender stays paused after one read, while a receiver's output is compressed or
  *  written; see stall(). Compressing the data of one read with deflate takes half this time. With a longer
- *  pause, one receiving client could stop the messages of a whole region. */
+ *  pause, one receiving client could stop the messages of a whole region. It is this thread's CPU time,
+ *  because no output is written while a CPU limit holds the process up. */
 const STALL_MILLIS: Millis = 40;
 
 export class DeferredLinks {
   readonly #links = new TurnQueue<Link>();
-  /** For each paused sender: the receiver that it waits for, and until when. */
-  readonly #stalls = new Map<Link, { readonly receiver: Link; readonly until: Millis }>();
+  /** For each paused sender: the receivers that it waits for, and until which CPU time. */
+  readonly #stalls = new Map<Link, { readonly receivers: Set<Link>; readonly until: Millis }>();
   readonly #loginInput = new LoginInput();
 
   constructor(private readonly driver: Driver) {}
@@ -53,8 +54,11 @@ export class DeferredLinks {
     const output = receiver.session?.egress;
     const isSlow = output?.queue != null && this.driver.clock.now() >= output.fastUntil;
     if (sender.session?.source.isTunneled === true && (isSlow || receiver.isBlocked)) return;
-    const until = this.#stalls.get(sender)?.until ?? this.driver.clock.now() + STALL_MILLIS;
-    this.#stalls.set(sender, { receiver, until });
+    const begin = () => ({
+      receivers: new Set<Link>(),
+      until: cpuMillisOf(this.driver.clock) + STALL_MILLIS,
+    });
+    this.#stalls.getOrInsertComputed(sender, begin).receivers.add(receiver);
     sender.pauseInput();
     this.#enqueue(sender);
   }
@@ -75,16 +79,21 @@ export class DeferredLinks {
       const hasTime = now < until || (isShort && !link.mustWait) || link.session?.isUrgent === true;
       // A link that is paused for backpressure keeps its place in the queue. So when several links send to
       // the same full receiver, they alternate as room becomes free.
-      const mayRead = hasTime && !link.awaitsRoom && !this.#isStalled(link, now);
+      const mayRead = hasTime && !link.awaitsRoom && !this.#isStalled(link);
       // Drain a closed link even without time left. Draining only frees the link's buffered input, which no
       // memory limit covers after the close.
       if (link.isClosed || mayRead) this.#drain(link, millis);
     }
   }
 
-  #isStalled(link: Link, now: Millis): boolean {
+  #isStalled(link: Link): boolean {
     const stall = this.#stalls.get(link);
-    if (stall?.receiver.isOutputQueued && now < stall.until) return true;
+    if (stall === undefined) return false;
+    for (const receiver of stall.receivers) {
+      if (!receiver.isOutputQueued) stall.receivers.delete(receiver);
+      else if (cpuMillisOf(this.driver.clock) < stall.until) return true;
+      else break;
+    }
     this.#stalls.delete(link);
     return false;
   }

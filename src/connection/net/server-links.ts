@@ -25,6 +25,7 @@ export class ServerLinks {
   constructor(
     private readonly sockets: Sockets,
     private readonly clock: Clock,
+    private readonly driver: { drained(link: Link): void },
   ) {}
 
   /** Tunes the socket of a new link. Some transports have no socket to tune: a resumable link, or a WebSocket
@@ -41,8 +42,11 @@ export class ServerLinks {
     const isNearRoute = session.kind === Kind.Route && isNear(this.#options.tcpInfo(fd).rttMillis);
     if (isNearRoute) this.#options.limitReceived(fd, NEAR_BUFFER_BYTES);
     const unsentMax = isNearRoute ? NEAR_BUFFER_BYTES : UNSENT_BYTES_MAX;
+    const retry = (): void => {
+      if (!link.isClosed) this.driver.drained(link);
+    };
     if (session.egress.queue !== null)
-      link.unsentLimit = new UnsentLimit(this.#options, fd, this.clock, unsentMax);
+      link.unsentLimit = new UnsentLimit(this.#options, fd, this.clock, retry, unsentMax);
     link.tcp = new TcpConnection(this.#options, fd, session, now);
   }
 

@@ -54,6 +54,8 @@ export class Ticker {
   #firedAt: Millis = Number.NEGATIVE_INFINITY;
   /** When this turn's first socket was read; NEVER if none has been read yet. */
   #readsSince = NEVER;
+  /** The due times of the extra ticks. */
+  readonly #extraTicks: Millis[] = [];
 
   constructor(
     private readonly clock: Clock,
@@ -102,7 +104,16 @@ export class Ticker {
   /** Runs one extra tick after `millis`, for a deadline that comes before the next regular tick. */
   wakeIn(millis: Millis): void {
     const dueAt = this.clock.now() + millis;
-    after(this.clock, millis, () => this.#fire(dueAt));
+    this.#extraTicks.push(dueAt);
+    after(this.clock, millis, () => {
+      this.#extraTicks.splice(this.#extraTicks.indexOf(dueAt), 1);
+      this.#fire(dueAt);
+    });
+  }
+
+  /** When the next tick is due. */
+  get dueAt(): Millis {
+    return this.#extraTicks.reduce((one, other) => Math.min(one, other), this.#regularAt + this.#restMillis);
   }
 
   /** Runs a tick if one is long overdue. Call it before bytes are read or flushed. If the process was

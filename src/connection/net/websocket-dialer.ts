@@ -77,9 +77,7 @@ function open(
   };
   socket.onmessage = ({ data }: MessageEvent<ArrayBuffer | string>) => {
     const chunk = typeof data === "string" ? Buffer.from(data) : new Uint8Array(data);
-    link.dataPart(chunk);
-    driver.flushLarge();
-    driver.received(link);
+    driver.read(link, chunk, "dataPart");
   };
   socket.onerror = (event) => {
     const { message, error } = event as ErrorEvent;

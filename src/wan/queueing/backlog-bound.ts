@@ -5,7 +5,14 @@
 import type { Millis } from "../../lib/clock.ts";
 import { BACKLOG_BYTES_MAX } from "../../lib/limits.ts";
 import { Shares } from "../../lib/shares.ts";
-import { FREE_MULTIPLE, LINK_BYTES_MIN, SIBLING_FRACTION, SMALL_FRACTION } from "./constants.ts";
+import {
+  FREE_MULTIPLE,
+  LINK_BYTES_MIN,
+  SIBLING_FRACTION,
+  SMALL_BYTES,
+  SMALL_FRACTION,
+  SURPLUS_FRACTION,
+} from "./constants.ts";
 
 /** The memory that a queued message needs in addition to its bytes: its size, sequence number and arrival
  *  time, in ring buffers that are half full. */
@@ -42,22 +49,43 @@ interface BoundQueue {
   shorten(isNeeded: () => boolean): boolean;
 }
 
-/** A set that remembers its largest member for LARGEST_MILLIS. */
-class Ranking<Member extends { readonly heldBytes: number }> extends Set<Member> {
-  #largest: Member | null = null;
-  #largestAt: Millis = Number.NEGATIVE_INFINITY;
+interface Ranks<Member> {
+  readonly largest: Member | null;
+  /** The member that holds the most outside the queues that pause a source. */
+  readonly largestUnpaused: Member | null;
+  /** What all members hold in queues that pause a source. */
+  readonly pausedBytes: number;
+}
 
-  /** The set must not be empty. */
-  largest(now: Millis): Member {
-    if (now - this.#largestAt >= LARGEST_MILLIS || !this.has(this.#largest!)) {
-      [this.#largest] = largestOf(this, ({ heldBytes }) => heldBytes);
-      this.#largestAt = now;
-    }
-    return this.#largest!;
+/** A set that remembers its largest members for LARGEST_MILLIS. */
+class Ranking<Member extends { readonly heldBytes: number }> extends Set<Member> {
+  #ranks: Ranks<Member> = { largest: null, largestUnpaused: null, pausedBytes: 0 };
+  #rankedAt: Millis = Number.NEGATIVE_INFINITY;
+
+  constructor(private readonly pausedBytesOf: (member: Member, now: Millis) => number) {
+    super();
+  }
+
+  ranks(now: Millis): Ranks<Member> {
+    if (now - this.#rankedAt < LARGEST_MILLIS) return this.#ranks;
+    const unpausedBytesOf = (member: Member): number => member.heldBytes - this.pausedBytesOf(member, now);
+    const unpaused = this.values().filter((member) => unpausedBytesOf(member) > 0);
+    this.#rankedAt = now;
+    this.#ranks = {
+      largest: largestOf(this, ({ heldBytes }) => heldBytes)[0],
+      largestUnpaused: largestOf(unpaused, unpausedBytesOf)[0],
+      pausedBytes: this.values().reduce((sum, member) => sum + this.pausedBytesOf(member, now), 0),
+    };
+    return this.#ranks;
+  }
+
+  override delete(member: Member): boolean {
+    if (member === this.#ranks.largest || member === this.#ranks.largestUnpaused) this.forget();
+    return super.delete(member);
   }
 
   forget(): void {
-    this.#largest = null;
+    this.#rankedAt = Number.NEGATIVE_INFINITY;
   }
 }
 
@@ -74,13 +102,18 @@ export class BacklogBound {
   usedBytes = 0;
   readonly #senderFlows = new Shares<string>(0);
   /** The holders for which messages wait. */
-  readonly #holders = new Ranking<Holder>();
+  readonly #holders = new Ranking<Holder>(({ queues }, now) => queues.ranks(now).pausedBytes);
   readonly #ofAccounts = new Map<number, Holder>();
 
   constructor(private readonly core: { readonly options: { readonly backlogBytesMax?: number } }) {}
 
   get bytesMax(): number {
     return this.core.options.backlogBytesMax ?? BACKLOG_BYTES_MAX;
+  }
+
+  /** Whether so much more than `max_backlog` is used that no sender may be spared any longer. */
+  get isExhausted(): boolean {
+    return this.usedBytes > this.bytesMax * (1 + SURPLUS_FRACTION);
   }
 
   /** The memory of the senders' own flows on all links, by account. Dropping messages does not free it at
@@ -94,7 +127,7 @@ export class BacklogBound {
   add(queue: BoundQueue): void {
     if (queue.holder !== null) return;
     const account = queue.leafAccount;
-    const holder = this.#ofAccounts.get(account) ?? { account, heldBytes: 0, queues: new Ranking() };
+    const holder = this.#ofAccounts.get(account) ?? newHolder(account);
     if (account !== 0) this.#ofAccounts.set(account, holder);
     this.#holders.add(holder);
     holder.queues.add(queue);
@@ -137,8 +170,7 @@ export class BacklogBound {
    *  linkBytesMax() differs from this, because it falls while the queue itself grows. */
   shareOf(queue: BoundQueue): number {
     const availableBytes = this.bytesMax - this.usedBytes + queue.heldBytes;
-    const shareBytes = (availableBytes * FREE_MULTIPLE - siblingChargeOf(queue)) / (FREE_MULTIPLE + 1);
-    return Math.max(this.#linkBytesMin(queue), shareBytes);
+    return Math.max(this.#linkBytesMin(queue), shareOfAvailable(availableBytes, siblingChargeOf(queue)));
   }
 
   /** Whether the account's messages on all links together take more than a small part of `max_backlog`. */
@@ -151,47 +183,76 @@ export class BacklogBound {
     return bytes > smallBytes;
   }
 
-  /** Must be called before a message is dropped from a queue that exceeds its share. If another holder has
-   *  more than twice as much as the queue's, messages are dropped from that one first, and then from links of
-   *  the same account that are more than twice as large. Otherwise, links that filled up earlier and hardly
-   *  drain would leave no room for the others. */
+  /** Must be called before a message is dropped from a queue that exceeds its share. Messages are first
+   *  dropped from other holders that have more than twice as much as the queue's, and then from links of the
+   *  same account that are more than twice as large. Otherwise, links that filled up earlier and hardly drain
+   *  would leave no room for the others. A queue that pauses a source comes last and is usually spared,
+   *  because the source would go on after the gap, and an upload would be stored without its middle. */
   makeRoomFor(queue: BoundQueue, now: Millis): void {
     const { holder } = queue;
     if (holder === null) return;
     const isOver = (): boolean => queue.heldBytes > this.linkBytesMax(queue);
-    const other = this.#holders.largest(now);
-    const isOtherDue = (): boolean => isOver() && other.heldBytes > 2 * holder.heldBytes;
-    while (isOtherDue() && this.#shorten(other, holder, now, isOtherDue));
-    const isSiblingDue = (sibling: BoundQueue): boolean =>
-      isOver() && sibling.heldBytes > 2 * queue.heldBytes;
-    while (this.#shorten(holder, queue, now, isSiblingDue));
+    while (isOver() && this.#shortenOther(holder, isOver, now));
+    while (isOver() && this.#shortenSibling(queue, isOver, now));
   }
 
-  /** Drops messages from the holder's largest queue while `isDue`, and returns whether it has dropped any. A
-   *  queue that pauses a source is spared, because the source would go on after the gap, and an upload would
-   *  be stored without its middle. That holds only while `needy` has a fair amount of room, so that slow
-   *  receivers cannot take all of it, and while several links do not keep from another holder what a single
-   *  one would leave to it. */
-  #shorten(
-    holder: Holder,
-    needy: Holder | BoundQueue,
-    now: Millis,
-    isDue: (largest: BoundQueue) => boolean,
-  ): boolean {
-    const { queues } = holder;
-    const largest = queues.largest(now);
-    const hasRoom = needy.heldBytes > this.bytesMax * SMALL_FRACTION;
-    const oneLinkBytes = (this.bytesMax * FREE_MULTIPLE) / (FREE_MULTIPLE + 1);
-    const isGreedy = "queues" in needy && queues.size > 1 && holder.heldBytes > oneLinkBytes;
-    if (largest.pausePolicy.isPausing && hasRoom && !isGreedy) return false;
-    const { heldBytes } = largest;
-    const isNeeded = (): boolean => largest.holder !== null && isDue(largest);
-    while (isNeeded() && largest.shorten(isNeeded));
-    if (largest.heldBytes === heldBytes) return false;
-    queues.forget();
-    this.#holders.forget();
-    return true;
+  /** Another holder's paused queues do not count, unless `needy` has hardly any room, or that holder's links
+   *  together keep more than a single one could. Returns whether any message was dropped. */
+  #shortenOther(needy: Holder, isOver: () => boolean, now: Millis): boolean {
+    const isDue = (bytes: number): boolean => isOver() && bytes > 2 * needy.heldBytes;
+    const { largest, largestUnpaused: flooded } = this.#holders.ranks(now);
+    if (flooded !== null) {
+      const { pausedBytes } = flooded.queues.ranks(now);
+      const isFloodDue = (queue: BoundQueue): boolean =>
+        !queue.pausePolicy.isPausing && isDue(flooded.heldBytes - pausedBytes);
+      if (this.#shorten(flooded, isFloodDue, now)) return true;
+    }
+    const other = largest!;
+    const isGreedy = (): boolean =>
+      other.queues.size > 1 && other.heldBytes > shareOfAvailable(this.bytesMax);
+    return this.#shorten(other, () => isDue(other.heldBytes) && (this.#isStarved(needy) || isGreedy()), now);
   }
+
+  /** A paused sibling is spared unless `needy` has hardly any room. Returns whether any message was
+   *  dropped. */
+  #shortenSibling(needy: BoundQueue, isOver: () => boolean, now: Millis): boolean {
+    const isDue = ({ heldBytes, pausePolicy }: BoundQueue): boolean =>
+      isOver() && heldBytes > 2 * needy.heldBytes && (!pausePolicy.isPausing || this.#isStarved(needy));
+    return this.#shorten(needy.holder!, isDue, now);
+  }
+
+  #isStarved({ heldBytes }: Holder | BoundQueue): boolean {
+    return heldBytes <= this.bytesMax * SMALL_FRACTION;
+  }
+
+  /** Drops messages from one of the holder's queues while `isDue`, and returns whether it has dropped any. It
+   *  tries the largest queue that pauses no source, unless that is too small to be a flood, and then the
+   *  largest of all. */
+  #shorten({ queues }: Holder, isDue: (queue: BoundQueue) => boolean, now: Millis): boolean {
+    const { largestUnpaused, largest } = queues.ranks(now);
+    for (const queue of [largestUnpaused, largest]) {
+      if (queue === null || (queue !== largest && queue.heldBytes <= SMALL_BYTES)) continue;
+      const { heldBytes } = queue;
+      const isNeeded = (): boolean => queue.holder !== null && isDue(queue);
+      while (isNeeded() && queue.shorten(isNeeded));
+      if (queue.heldBytes === heldBytes) continue;
+      queues.forget();
+      this.#holders.forget();
+      return true;
+    }
+    return false;
+  }
+}
+
+function newHolder(account: number): Holder {
+  const queues = new Ranking<BoundQueue>((queue) => (queue.pausePolicy.isPausing ? queue.heldBytes : 0));
+  return { account, heldBytes: 0, queues };
+}
+
+/** Returns the size at which a link reaches its share, if the other links leave it `availableBytes`. Without
+ *  a charge for its siblings, that is four fifths. */
+function shareOfAvailable(availableBytes: number, chargeBytes = 0): number {
+  return (availableBytes * FREE_MULTIPLE - chargeBytes) / (FREE_MULTIPLE + 1);
 }
 
 /** Returns the bytes by which the other links of the same account reduce a link's share. */
@@ -199,7 +260,7 @@ function siblingChargeOf({ holder, heldBytes }: BoundQueue): number {
   return holder === null ? 0 : SIBLING_FRACTION * (holder.heldBytes - heldBytes);
 }
 
-/** Returns the largest item and the size of the second largest. `items` must not be empty. */
+/** Returns the largest item and the size of the second largest. The item is null if `items` is empty. */
 export function largestOf<T>(items: Iterable<T>, sizeOf: (item: T) => number): [largest: T, second: number] {
   let [largest, most, second]: [T | null, number, number] = [null, -1, 0];
   for (const item of items) {

@@ -8,9 +8,13 @@ import { GATEWAY_PING_MILLIS_MAX, WRITE_DEADLINE_MILLIS } from "../../lib/limits
 /** A connection with this many pending bytes is flushed before the end of the turn: enough for one full
  *  write. */
 export const LARGE_OUTPUT_BYTES = 256 * 1024;
+/** A read that writes this much to all its receivers together needs more than one turn's time for output. */
+export const FANNED_OUT_BYTES = 1024 * 1024;
 /** The time that one turn may spend on slow flushes. Postponed flushes have a separate budget of the same
  *  size in each turn, so that neither kind starves the other. */
 export const OUTPUT_MILLIS: Millis = 2;
+/** After a turn with much other work, postponed flushes get up to this much more of the thread's CPU time. */
+export const EXTRA_OUTPUT_MILLIS_MAX: Millis = 20;
 /** A flush of more pending bytes than this counts as slow, so the output budget may postpone it. The first
  *  limit is for compressed output and resumable links, the second for all other output. */
 export const QUICK_COMPRESSED_BYTES = 256;
@@ -24,7 +28,7 @@ export const QUICK_LINKS_MAX = 1_024;
  *  them. */
 export const QUICK_MILLIS: Millis = 30;
 
-// ---- 2. How long a busy link gathers messages (batch-window.ts) ----
+// ---- 2. How long a busy link or server gathers messages (batch-window.ts, connection/net/turn-pace.ts) ----
 
 /** The window is this fraction of the link's shortest round trip, and at most WINDOW_MILLIS_MAX. */
 export const WINDOW_SHARE = 1 / 20;
@@ -32,11 +36,17 @@ export const WINDOW_MILLIS_MAX: Millis = 4;
 /** The resolution of timers. Shorter waits are skipped, so a link with a round trip below 20 ms has no
  *  window. */
 export const WAIT_MILLIS_MIN: Millis = 1;
-/** The size of the token bucket. A quiet link may make this many writes in a row, and regains one per window,
- *  so a request does not wait merely because another message has just left. */
-export const BURST_WRITES = 8;
-/** A batch of this size is sent without waiting, because a larger write saves nothing more. */
+/** The size of the token bucket. A quiet link or server may handle this many batches in a row, and regains
+ *  one per window, so a request does not wait merely because another message has just left. */
+export const BURST_BATCHES = 8;
+/** A batch of this size is sent without waiting, and no sleep follows a turn that has read this much, because
+ *  a larger batch saves nothing more. */
 export const BATCH_BYTES = 64 * 1024;
+/** A shorter sleep between two turns costs as much as it saves. */
+export const SLEEP_MILLIS_MIN: Millis = 0.2;
+/** A message limits the server's sleeps to its own window for this time. So traffic between near peers is
+ *  never delayed if it flows at least this often. */
+export const STEADY_MILLIS: Millis = 100;
 /** A source that has delivered this many bytes at once is not paused, because its socket buffer might fill
  *  up. */
 export const UNREAD_BYTES_MAX = 128 * 1024;
@@ -49,6 +59,12 @@ export const UNSENT_MILLIS = 20;
  *  Mbit/s, the other half keeps the link busy for 50 ms, in case this process is late. With a third of this
  *  value, such a link was often idle on a busy machine. */
 export const UNSENT_BYTES_MIN = 12 * 1024;
+/** A write that we hold back for a slow link is tried again after at most this time. */
+export const UNSENT_RETRY_MILLIS_MAX: Millis = 100;
+/** A link that needs longer than this for UNSENT_BYTES_MIN gets only what it sends in this time, but at least
+ *  THIN_BYTES_MIN, which fill two packets. */
+export const THIN_MILLIS: Millis = 2 * UNSENT_RETRY_MILLIS_MAX;
+export const THIN_BYTES_MIN = 3 * 1024;
 /** The largest limit on a socket's unsent bytes. It equals the kernel's default maximum for a send buffer. */
 export const UNSENT_BYTES_MAX = 4 * 1024 * 1024;
 /** A route whose round trip is at most NEAR_MILLIS keeps only NEAR_BUFFER_BYTES in each of its socket
@@ -67,9 +83,16 @@ export const DEMAND_FRESH_MILLIS: Millis = 3_000;
 
 // ---- 4. Which waiting message goes next (egress.ts, flow-queue.ts) ----
 
-/** Output that has waited this long moves to the fair queue, so a link that keeps up seldom pays for
- *  queueing. */
+/** Output that has waited this long for its link moves to the fair queue, so a link that keeps up seldom pays
+ *  for queueing. */
 export const UNSORTED_MILLIS = 20;
+/** Output that waits only for our CPU time moves there once it is this large, or once this thread has worked
+ *  for this long without sending it. Its senders are normally paused well before that. */
+export const POSTPONED_BYTES_MAX = 1024 * 1024;
+export const POSTPONED_CPU_MILLIS_MAX: Millis = 500;
+/** However little CPU time the thread gets, it moves there at this age, so that a PONG can overtake it.
+ *  OutputWait times one position at a time, so output just behind that position can wait twice as long. */
+export const POSTPONED_MILLIS_MAX: Millis = 2_000;
 /** A message larger than this moves to the fair queue at once if it can be fragmented. Sent whole, it would
  *  block the link. */
 export const UNSORTED_MESSAGE_BYTES = 64 * 1024;
@@ -110,6 +133,9 @@ export const SUBJECTS_MAX = 4_096;
 /** The maximum number of clients and edge servers with a flow of their own, per account and traffic class.
  *  Only those with queued messages count. Further ones share a flow. */
 export const SENDERS_MAX = 4_096;
+/** The most that may wait in the sockets of a paused connection. Linux's defaults allow 4 MiB at the sender
+ *  and 6 MiB at the receiver. */
+export const PAUSED_INPUT_BYTES = 10 * 1024 * 1024;
 /** Limits how long a forged caller header can delay the account that it names. That account waits for the
  *  message only if the bytes ahead of it exceed the account's own backlog by at most this much, which is a
  *  tenth of a second at 20 Mbit/s. See claim() in backlog.ts. */

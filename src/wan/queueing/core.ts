@@ -11,6 +11,8 @@ export interface FlowCore {
   readonly meter: TrafficMeter | null;
   isSystem(account: number): boolean;
   now(): Millis;
+  /** The CPU time that this thread has used. Reading it takes a system call. */
+  cpuMillis(): Millis;
   /** Converts a value of now() to milliseconds since 1970. */
   dateOf(at: Millis): Millis;
 }

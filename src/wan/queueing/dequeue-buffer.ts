@@ -15,6 +15,8 @@ export class DequeueBuffer {
   /** Bytes given to the transport since `#rateSince`. */
   #rateBytes = 0;
   #rateSince: Millis = 0;
+  /** Whether the backlog has waited only for our CPU time since `#rateSince`. */
+  #waitsForCpu = false;
 
   /** Whether `size` more bytes fit after `to`. An empty buffer always has room: it grows if the message is
    *  larger than `bytes`, and that message is then sent alone. */
@@ -27,15 +29,19 @@ export class DequeueBuffer {
     return to + size <= this.buf.length;
   }
 
-  /** Records that `bytes` were passed to the transport, and adjusts the buffer's size to the link's rate. */
-  followRate(bytes: number, now: Millis): void {
+  /** Records that `bytes` were passed to the transport, and adjusts the buffer's size to the link's rate.
+   *  `waitsForCpu` means that a backlog remains although the transport has refused nothing since the last
+   *  call. A low rate is then our own fault, and smaller batches would lower it further. */
+  followRate(bytes: number, now: Millis, waitsForCpu = false): void {
     const millis = now - this.#rateSince;
+    this.#waitsForCpu &&= waitsForCpu;
     if (millis >= RATE_MILLIS) {
-      const wanted = (this.#rateBytes / millis) * DEQUEUE_MILLIS;
+      const wanted = this.#waitsForCpu ? DEQUEUE_BYTES_MAX : (this.#rateBytes / millis) * DEQUEUE_MILLIS;
       if (wanted >= this.bytes * 2) this.bytes = Math.min(this.bytes * 2, DEQUEUE_BYTES_MAX);
       else if (wanted < this.bytes) this.bytes = Math.max(this.bytes / 2, DEQUEUE_BYTES_MIN);
       this.#rateBytes = 0;
       this.#rateSince = now;
+      this.#waitsForCpu = waitsForCpu;
     }
     this.#rateBytes += bytes;
   }

@@ -2,8 +2,9 @@
 // interest snapshots, large backlogs and handshake responses. Each piece of such work, usually one link's
 // flush, is a job. Once the turn's time is used up, further jobs are queued for later turns.
 
-import { type Clock, type Millis, NEVER } from "../../lib/clock.ts";
+import { type Clock, cpuMillisOf, type Millis, NEVER } from "../../lib/clock.ts";
 import {
+  EXTRA_OUTPUT_MILLIS_MAX,
   OUTPUT_MILLIS,
   QUICK_BYTES,
   QUICK_COMPRESSED_BYTES,
@@ -23,6 +24,8 @@ export class OutputBudget {
   #leftMillis = OUTPUT_MILLIS;
   /** When the running job's time is up, or NEVER between jobs. */
   #until = NEVER;
+  /** Since when other work has kept the waiting jobs from running. */
+  #waitingSince: Millis = 0;
 
   constructor(private readonly clock: Clock) {}
 
@@ -58,6 +61,7 @@ export class OutputBudget {
   }
 
   queue(job: () => void, region: string | null = null): void {
+    if (this.isIdle) this.#waitingSince = this.clock.now();
     this.#queue.add(job, region);
   }
 
@@ -65,12 +69,25 @@ export class OutputBudget {
     return this.#queue.has(job);
   }
 
-  /** Runs queued jobs for up to OUTPUT_MILLIS, the longest-waiting first. Then restores the budget for the
-   *  new jobs of the next turn. */
+  /** Runs queued jobs, the longest-waiting first, and then restores the budget for the new jobs of the next
+   *  turn. They get OUTPUT_MILLIS, or as much time as other work has taken while they waited. Otherwise many
+   *  senders together would outrun the output, and the server would read messages only to drop them. */
   turn(): void {
+    if (!this.isIdle) {
+      const { clock } = this;
+      const now = clock.now();
+      const until = now + (now - this.#waitingSince);
+      this.#runQueued();
+      const cpuUntil = cpuMillisOf(clock) + EXTRA_OUTPUT_MILLIS_MAX;
+      while (!this.isIdle && clock.now() + OUTPUT_MILLIS <= until && cpuMillisOf(clock) < cpuUntil)
+        this.#runQueued();
+      this.#waitingSince = clock.now();
+    }
     this.#leftMillis = OUTPUT_MILLIS;
-    if (this.isIdle) return;
+  }
+
+  #runQueued(): void {
+    this.#leftMillis = OUTPUT_MILLIS;
     while (!this.isIdle && this.#leftMillis > 0) this.run(this.#queue.first!);
-    this.#leftMillis = OUTPUT_MILLIS;
   }
 }

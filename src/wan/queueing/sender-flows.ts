@@ -3,13 +3,16 @@
 
 import type { Backlog, Flow } from "./backlog.ts";
 import { TABLE_BYTES } from "./backlog-bound.ts";
-import { SENDERS_MAX } from "./constants.ts";
+import { PAUSED_INPUT_BYTES, SENDERS_MAX } from "./constants.ts";
 import type { FlowSender } from "./sender.ts";
 
 interface Entry {
   readonly flow: Flow;
-  /** The delivery of the sender's last message in this flow. */
+  /** The last delivery at which the sender is known to have been publishing to this flow. */
   delivery: number;
+  /** After a pause, this delivery becomes `delivery` once the flow has had `lateBytes` more. */
+  lateDelivery: number;
+  lateBytes: number;
   /** The earlier connection for which the flow waits. It is null once there is none left, and undefined until
    *  the flow has had its first turn. */
   predecessor?: Entry | null;
@@ -19,8 +22,12 @@ export class SenderFlows {
   /** The flow of all senders that find no room for one of their own. */
   readonly shared: Flow;
   readonly #entries = new Map<FlowSender, Entry>();
-  /** The senders that have used `shared`, whose earlier connections that flow already waits for. */
-  readonly #sharing = new WeakSet<FlowSender>();
+  /** The sequence number of each sender's last message in `shared`. That flow already waits for the earlier
+   *  connections of these senders. */
+  readonly #sharing = new WeakMap<FlowSender, number>();
+  /** The least connection id and the first delivery in `shared` since it was last empty. A sender that cannot
+   *  continue these cannot continue any sender in that flow. */
+  readonly #earliestShared = { connection: 0, delivery: 0 };
   /** No flow with messages has an earlier `delivery`. A sender that began before it needs no search. */
   #leastDelivery = Number.POSITIVE_INFINITY;
 
@@ -40,7 +47,7 @@ export class SenderFlows {
   flowFor(sender: FlowSender, number: number): Flow {
     const entry = this.#entries.get(sender) ?? this.#add(sender);
     if (entry === null) return this.#share(sender, number);
-    entry.delivery = sender.queuedDelivery;
+    advance(entry, sender);
     this.#leastDelivery = Math.min(this.#leastDelivery, entry.delivery);
     return entry.flow;
   }
@@ -50,17 +57,25 @@ export class SenderFlows {
     const { account, tables, bound } = this.backlog;
     if (this.#entries.size >= SENDERS_MAX || !bound.senderFlows.take(account.name, TABLE_BYTES.flow))
       return null;
-    const entry = { flow: this.newFlow(sender), delivery: 0 };
+    const delivery = sender.queuedDelivery;
+    const entry = { flow: this.newFlow(sender), delivery, lateDelivery: delivery, lateBytes: 0 };
     this.#entries.set(sender, entry);
     tables.bytes += TABLE_BYTES.flow;
-    entry.flow.follow(this.shared);
+    // The shared flow may be waiting for a large backlog, so only those follow it whose order depends on it.
+    const earliest = this.#earliestShared;
+    const lastOfEarlier = sender.mayContinue(earliest, earliest.delivery) ? this.shared.lastNumber : 0;
+    entry.flow.follow(this.shared, this.#sharing.get(sender) ?? lastOfEarlier);
     return entry;
   }
 
   #share(sender: FlowSender, number: number): Flow {
-    if (this.#sharing.has(sender)) return this.shared;
-    this.#sharing.add(sender);
-    if (!sender.beganAfter(this.#leastDelivery)) return this.shared;
+    const earliest = this.#earliestShared;
+    if (this.shared.isEmpty) earliest.delivery = sender.queuedDelivery;
+    if (this.shared.isEmpty || sender.connection < earliest.connection)
+      earliest.connection = sender.connection;
+    const isKnown = this.#sharing.has(sender);
+    this.#sharing.set(sender, number);
+    if (isKnown || !sender.beganAfter(this.#leastDelivery)) return this.shared;
     for (const { flow, delivery } of this.#entries.values())
       if (sender.mayContinue(flow.sender!, delivery)) this.shared.follow(flow, flow.lastNumber, number);
     this.#findLeastDelivery();
@@ -106,6 +121,21 @@ export class SenderFlows {
   #giveBack(flows: number): void {
     this.backlog.bound.senderFlows.give(this.backlog.account.name, flows * TABLE_BYTES.flow);
   }
+}
+
+/** @hot Must be called before each message is added. What we read after a pause may have been waiting in the
+ *  socket since before its publisher reconnected. So the connection counts as active at a delivery only once
+ *  it has sent more since then than the sockets could have held. */
+function advance(entry: Entry, { queuedDelivery, pausedDelivery }: FlowSender): void {
+  if (pausedDelivery < entry.delivery) {
+    entry.delivery = queuedDelivery;
+  } else {
+    if (entry.flow.count > 0) entry.lateBytes -= entry.flow.newestBytes;
+    if (entry.lateBytes > 0) return;
+    entry.delivery = entry.lateDelivery;
+  }
+  entry.lateDelivery = queuedDelivery;
+  entry.lateBytes = PAUSED_INPUT_BYTES;
 }
 
 /** @hot */

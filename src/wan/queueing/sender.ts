@@ -8,11 +8,13 @@ export class FlowSender {
   #firstDelivery = Number.POSITIVE_INFINITY;
   /** The last delivery in the run of its messages that is being added to a queue. SenderRuns sets it. */
   queuedDelivery = 0;
+  /** The delivery after which it was last paused. */
+  pausedDelivery = Number.NEGATIVE_INFINITY;
 
   /** `connection` is the connection's id, which is higher for a later connection. `words` name it for an
    *  operator, such as `the edge server "store-7" at 10.0.0.7:51234`. */
   constructor(
-    private readonly connection: number,
+    readonly connection: number,
     readonly isClient: boolean,
     readonly account: string,
     readonly words: string,
@@ -31,10 +33,14 @@ export class FlowSender {
    *  an address cannot tell, because both may change with a reconnect. So it is true unless this one was
    *  connected first, or had already begun to publish. The messages of the two are then interleaved, and
    *  nats-server would not have kept them in one order either. */
-  mayContinue(earlier: FlowSender, delivery: number): boolean {
+  mayContinue(earlier: Pick<FlowSender, "connection">, delivery: number): boolean {
     return earlier.connection < this.connection && this.beganAfter(delivery);
   }
 }
+
+/** Stands for the senders of the messages that were sorted again after a reload. Every connection may
+ *  continue it, so no sender overtakes those messages. */
+export const FORMER_SENDERS = new FlowSender(-1, false, "", "its clients and edge servers");
 
 /** Divides the bytes of one output into runs that have the same sender. Positions count all bytes that were
  *  ever written. The sender is null for the messages of the server itself, and of any other connection. */

@@ -24,7 +24,8 @@ export class SortedMessages {
   readonly tables: Tables = { bytes: 0 };
   /** The flow with the Raft log of JetStream's meta group. It is null until #holdMetaLog() makes it wait. */
   #heldMetaLog: Flow | null = null;
-  /** The sequence number of the last message that was sorted again, and whose sender is no longer known. */
+  /** The sequence number of the last message that was sorted again without a sender. It may have had one,
+   *  because a queue that is not fair does not record them. */
   lastResorted = 0;
 
   constructor(

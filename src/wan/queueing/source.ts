@@ -81,6 +81,7 @@ export class MessageSource {
 
   /** Pauses this source for as long as the pause is due. */
   pause(pause: Pause): void {
+    if (this.sender !== null) this.sender.pausedDelivery = this.sender.queuedDelivery;
     if (!this.#pauses.some(({ queue, account }) => queue === pause.queue && account === pause.account))
       this.#pauses.push(pause);
   }

@@ -8,13 +8,19 @@ import { WaitingMessages } from "./waiting-messages.ts";
 /** Whether a new rule denies the message that begins at buf[at]. */
 export type IsDenied = (buf: Uint8Array, at: number) => boolean;
 
-/** Receives a message, whose bytes are valid only during the call. */
-export type Visit = (buf: Uint8Array, at: number, size: number, since: Millis, isDenied: boolean) => void;
+export interface UnsortedList extends WaitingMessages {
+  /** Set if this server's own clients and edge servers have published the messages. It is the account whose
+   *  share they use. */
+  readonly sendersAccount?: string | null;
+}
+
+/** Receives the list's oldest message, which begins at buf[at]. Its bytes are valid only during the call. */
+export type Visit = (list: UnsortedList, buf: Uint8Array, at: number, isDenied: boolean) => void;
 
 /** Lists of messages that were numbered in one sequence, so that they can be merged in order of arrival. */
 interface Batch {
   /** A binary heap, ordered by the sequence number of each list's oldest message. */
-  readonly heap: WaitingMessages[];
+  readonly heap: UnsortedList[];
   /** The rule changes against which these messages have not been checked yet. */
   readonly checks: IsDenied[];
 }
@@ -23,11 +29,13 @@ export class UnsortedMessages {
   count = 0;
   /** The oldest first. */
   readonly #batches: Batch[] = [];
-  #newest = new WaitingMessages();
+  /** The messages that have arrived since the last batch, by their `sendersAccount`. */
+  readonly #newest = new Map<string | null, UnsortedList>();
+  #lastNumber = 0;
 
   /** The lists in which messages wait. */
   get all(): WaitingMessages[] {
-    return [...this.#batches.flatMap(({ heap }) => heap), this.#newest].filter(({ count }) => count > 0);
+    return [...this.#batches.flatMap(({ heap }) => heap), ...this.#newest.values()];
   }
 
   /** The oldest message's arrival time, or NEVER if there is none. */
@@ -36,17 +44,19 @@ export class UnsortedMessages {
   }
 
   /** Takes over lists of messages that are older than all the messages here. */
-  prepend(lists: readonly WaitingMessages[]): void {
+  prepend(lists: readonly UnsortedList[]): void {
     const heap = lists.filter(({ count }) => count > 0).sort((a, b) => a.nextNumber - b.nextNumber);
     if (heap.length > 0) this.#batches.unshift({ heap, checks: [] });
     for (const { count } of heap) this.count += count;
   }
 
   /** Records a new message, and returns the list to which the caller must copy its bytes. */
-  append(size: number, since: Millis): WaitingMessages {
+  append(size: number, since: Millis, sendersAccount: string | null): WaitingMessages {
+    const list = this.#newest.get(sendersAccount) ?? Object.assign(new WaitingMessages(), { sendersAccount });
+    this.#newest.set(sendersAccount, list);
     this.count++;
-    this.#newest.note(size, 0, since);
-    return this.#newest;
+    list.note(size, ++this.#lastNumber, since);
+    return list;
   }
 
   /** Applies a rule change to the messages that are here now. Later messages have already passed the new
@@ -57,9 +67,9 @@ export class UnsortedMessages {
   }
 
   #closeNewest(): void {
-    if (this.#newest.count === 0) return;
-    this.#batches.push({ heap: [this.#newest], checks: [] });
-    this.#newest = new WaitingMessages();
+    if (this.#newest.size === 0) return;
+    this.#batches.push({ heap: [...this.#newest.values()], checks: [] });
+    this.#newest.clear();
   }
 
   /** Passes the oldest message to `visit`, removes it, and returns its size. `count` must be above 0. */
@@ -67,10 +77,10 @@ export class UnsortedMessages {
     if (this.#batches.length === 0) this.#closeNewest();
     const { heap, checks } = this.#batches[0]!;
     const oldest = heap[0]!;
-    const { nextBytes, nextSince } = oldest;
+    const { nextBytes } = oldest;
     const { buf, at } = oldest.locate("oldest");
     const isDenied = checks.some((check) => check(buf, at));
-    visit(buf, at, nextBytes, nextSince, isDenied);
+    visit(oldest, buf, at, isDenied);
     oldest.dropOldest();
     this.count--;
     if (oldest.count === 0) {

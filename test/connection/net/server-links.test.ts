@@ -23,6 +23,7 @@ function linksWith(algorithm: string, isLongDistance = true) {
     rttMillis: 100,
     smoothedRttMillis: 100,
     unsentBytes: 0,
+    pacingBytesPerSecond: 0,
     windowLimitedMillis: 0,
     bufferBytes: 4e6,
   };
@@ -42,7 +43,7 @@ function linksWith(algorithm: string, isLongDistance = true) {
   };
   let now = 0;
   const clock = { now: () => now } as Clock;
-  const links = new ServerLinks({ ...SYSTEM_SOCKETS, openOptions: () => options }, clock);
+  const links = new ServerLinks({ ...SYSTEM_SOCKETS, openOptions: () => options }, clock, { drained() {} });
   const logged: string[] = [];
   const queue = { bytes: 0, rateMax: 0 };
   const egress = { queue, sentBytes: 0, pendingBytes: 0 };

@@ -171,6 +171,133 @@ test("receivers cannot stop a publisher for long", () => {
   expect(sockets.every(({ session }) => session.egress.pendingBytes > 0)).toBe(true);
 });
 
+/** A publisher whose feed goes to leaf nodes with compression. Each call of `publish` sends this many KiB. */
+function feedTo(hub: SlowServer, count: number, kib: number) {
+  const leafs = Array.from({ length: count }, (_, at) => {
+    const leaf = hub.leaf();
+    leaf.send(`${connectOf(`S${at}`)}\r\nLS+ feed\r\n`);
+    hub.settle();
+    leaf.session.egress.encodeWith(Object.assign(new S2Encoder("s2_fast"), { chunkBytes: 16 * 1024 }));
+    return hub.slowWrites(leaf);
+  });
+  const publisher = hub.client();
+  const publish = () => publisher.send(`PUB feed 1000\r\n${PAYLOAD.slice(0, 1_000)}\r\n`.repeat(kib));
+  return { leafs, publisher, publish };
+}
+
+test("output that waits only for the CPU stays out of the fair queue", () => {
+  const hub = new SlowServer();
+  const { leafs, publish } = feedTo(hub, 24, 100);
+  const sorted = leafs.map(({ session }) => spyOn(session.egress.queue!, "add"));
+  const from = hub.server.now;
+  publish();
+  hub.settle();
+  expect(hub.server.now - from).toBeGreaterThan(100);
+  expect(sorted.flatMap(({ mock }) => mock.calls)).toEqual([]);
+});
+
+test.each([
+  [1_900, 0.1, false],
+  [2_100, 0.1, true],
+  [450, 1, false],
+  [600, 1, true],
+])("after %d ms with %d of a core, postponed output is in the fair queue: %p", (millis, cores, isSorted) => {
+  const hub = new SlowServer();
+  hub.server.core.cpuMillis = () => cores * hub.server.now;
+  const { leafs, publish } = feedTo(hub, 24, 100);
+  publish();
+  const { egress } = leafs.at(-1)!.session;
+  for (const until = hub.server.now + millis; hub.server.now < until; hub.server.now += 10)
+    egress.age(hub.server.now, 0);
+  expect(egress.queue!.bytes > 0).toBe(isSorted);
+});
+
+test("a sorted backlog that waits only for the CPU leaves in large batches, although its rate is low", () => {
+  const hub = new SlowServer();
+  const { leafs, publish } = feedTo(hub, 24, 300);
+  for (const { session } of leafs) session.egress.holdMessages(true);
+  publish();
+  hub.settle();
+  for (const { session } of leafs) session.egress.holdMessages(false);
+  hub.settle();
+  // The encoder takes up to 16 KiB at a time. Batches of the smallest size would need 100 writes.
+  expect(leafs[0]!.written.length).toBeWithin(20, 30);
+});
+
+test("output that its socket has refused for 20 ms moves to the fair queue, although the CPU is busy too", () => {
+  const hub = new SlowServer();
+  const { leafs, publish } = feedTo(hub, 24, 1);
+  const { egress } = leafs[10]!.session;
+  let refusedAt = Number.POSITIVE_INFINITY;
+  leafs[10]!.write = () => {
+    refusedAt = Math.min(refusedAt, hub.server.now);
+    return 0;
+  };
+  for (let turn = 0; turn < 400 && egress.queue!.bytes === 0; turn++) {
+    publish();
+    hub.driver.turn();
+    egress.age(hub.server.now, 0);
+  }
+  expect(hub.server.now - refusedAt).toBeWithin(20, 30);
+});
+
+test.each([
+  ["many receivers", 40, 0, 30_000],
+  ["receivers that already have a backlog", 5, 220_000, 1],
+])(
+  "a message for %s does not make its sender wait for others' receivers",
+  (_, count, backlogBytes, bytes) => {
+    const hub = new SlowServer();
+    const publish = (subject: string, size: number) =>
+      `PUB ${subject} ${size}\r\n${PAYLOAD.slice(0, size)}\r\n`;
+    for (let i = 0; i < 100; i++) hub.webSocket();
+    for (let i = 0; i < count; i++) hub.client("SUB own 1\r\n").write = () => 0;
+    const [sender, other] = [hub.client(), hub.client()];
+    sender.send(publish("own", backlogBytes));
+    hub.settle();
+    other.send(publish("big", 300));
+    sender.send(publish("own", bytes));
+    hub.driver.turn();
+    expect([sender.isPaused, hub.driver.outputBudget.isIdle]).toEqual([false, false]);
+  },
+);
+
+test("a publisher waits until all of its many receivers have their small shares", () => {
+  const hub = new SlowServer();
+  const { leafs, publisher, publish } = feedTo(hub, 18, 60);
+  const work = (): void => {
+    hub.server.now += 0.25;
+  };
+  for (const leaf of leafs) leaf.onWrite = work;
+  publish();
+  expect(publisher.isPaused).toBe(true);
+  while (publisher.isPaused) hub.driver.turn();
+  expect(leafs.map(({ session }) => session.egress.pendingBytes)).toEqual(Array(18).fill(0));
+});
+
+test.each([
+  [1, 2],
+  [10, 10],
+  [100, 22],
+])("after %d ms of other work, postponed output gets %d ms", (otherMillis, outputMillis) => {
+  const hub = new SlowServer();
+  feedTo(hub, 24, 100).publish();
+  hub.driver.turn();
+  hub.server.now += otherMillis;
+  const from = hub.server.now;
+  hub.driver.outputBudget.turn();
+  expect(hub.server.now - from).toBe(outputMillis);
+});
+
+test("the time in which a CPU limit holds the server up does not end a publisher's wait", () => {
+  const hub = new SlowServer();
+  hub.driver.clock.cpuMillis = () => hub.server.now / 10;
+  const { leafs, publisher, publish } = feedTo(hub, 24, 100);
+  publish();
+  while (publisher.isPaused) hub.driver.turn();
+  expect(leafs.map(({ session }) => session.egress.pendingBytes)).toEqual(Array(24).fill(0));
+});
+
 test("slow lines end a turn early, and arrive whole and in order", () => {
   const hub = new SlowServer();
   const [subscriber, publisher] = [hub.client("SUB a 1\r\n"), hub.slowLines(hub.client())];

@@ -387,6 +387,50 @@ test("paused uploads to several slow leaf nodes cannot take all room from anothe
   expect(drain(LIMIT)).toEqual(range(100));
 });
 
+describe("beside a paused upload, room is made", () => {
+  function withSlowLeafs() {
+    const link = congestedLink([], { leaf: {} });
+    link.us.send("RS- ACC >", "RS- ACC2 >", "RS+ ACC us", "RS+ ACC2 us");
+    const slowLeaf = (name: string, account: keyof typeof LOGINS = "ACC") => {
+      const leaf = link.server.spoke(name, LOGINS[account]);
+      leaf.send(`LS+ ${name}`);
+      leaf.readableBytes = 0;
+      leaf.answersPings = false;
+      return leaf;
+    };
+    /** A gateway is never paused for a leaf node or another region. */
+    const flood = (account: keyof typeof LOGINS, subject: string, count: number): void => {
+      sendUntilPaused(link.inbound, `RMSG ${account} ${subject}`, count);
+      link.server.wait(100);
+    };
+    return { ...link, slowLeaf, flood };
+  }
+
+  test.each([
+    [1, 18],
+    [4, 84],
+  ])("at the expense of its account's %d other leaf nodes with %d messages each", (count, messages) => {
+    const { client, slowLeaf, flood } = withSlowLeafs();
+    const [edge, other] = [slowLeaf("edge"), slowLeaf("other", "ACC2")];
+    for (const at of range(count)) {
+      slowLeaf(`slow${at}`);
+      flood("ACC", `slow${at}`, messages);
+    }
+    sendUntilPaused(client(), "PUB edge", 1_000);
+    flood("ACC2", "other", 300);
+    expect([dropped(edge), dropped(other) > 0]).toEqual([0, true]);
+  });
+
+  test.each(["ACC", "ACC2"] as const)("for a link of %s at the expense of a smaller flood", (account) => {
+    const { client, slowLeaf, flood } = withSlowLeafs();
+    const [edge, hog, victim] = [slowLeaf("edge"), slowLeaf("hog"), slowLeaf("victim", account)];
+    flood("ACC", "hog", 330);
+    sendUntilPaused(client(), account === "ACC" ? "PUB edge" : "PUB us", 1_000);
+    flood(account, "victim", 110);
+    expect([dropped(edge), dropped(hog) > 0, dropped(victim)]).toEqual([0, true, 0]);
+  });
+});
+
 test("the account with the flood loses messages to make room for another account's burst", () => {
   const { server, us, client, drain } = congestedLink();
   const [flooder, other] = [client(), client("ACC2")];
@@ -665,4 +709,26 @@ describe("status", () => {
     const cause = "(the queue for the link was full)";
     expect(lines).toContain(`10 min ago between A and us: ${count} messages of ACC lost ${cause}`);
   });
+});
+
+test("quiet edge servers do not pay for their account's paused uploads", () => {
+  const link = congestedLink([], { leaf: {} });
+  link.us.send("RS- ACC >", "RS- ACC2 >");
+  const [quiet] = (["ACC", "ACC", "ACC", "ACC2"] as const).map((account, at) => {
+    const leaf = link.server.spoke(`edge${at}`, LOGINS[account]);
+    leaf.send(`LS+ edge${at}`);
+    leaf.readableBytes = 0;
+    leaf.answersPings = false;
+    return leaf;
+  });
+  const client = link.client();
+  for (const id of range(3)) {
+    sendUntilPaused(client, "PUB edge0", 1, id);
+    link.server.wait(100);
+  }
+  for (const subject of ["edge1", "edge2"]) sendUntilPaused(link.client(), `PUB ${subject}`, 1_000);
+  link.server.wait(100);
+  sendUntilPaused(link.inbound, "RMSG ACC2 edge3", 200);
+  expect(quiet!.session.egress.queue!.bytes).toBeGreaterThan(0);
+  expect(dropped(quiet!)).toBe(0);
 });

@@ -7,7 +7,7 @@ import type { Session } from "../../../src/connection/session/session.ts";
 import { Count } from "../../../src/lib/counters.ts";
 import { problemsOf } from "../../../src/monitoring/status/problems/problems.ts";
 import { Flow } from "../../../src/wan/queueing/backlog.ts";
-import { SENDERS_MAX } from "../../../src/wan/queueing/constants.ts";
+import { SENDERS_MAX, SLICE_STEPS } from "../../../src/wan/queueing/constants.ts";
 import { ONE_TRAFFIC_CLASS } from "../../../src/wan/queueing/options.ts";
 import type { Peer } from "../../support/peer.ts";
 import { complete, start, TestServer, type TestServerOptions, url } from "../../support/test-server.ts";
@@ -96,6 +96,14 @@ class Box {
     this.link.readableBytes = 0;
   }
 
+  /** Changes the link's options, so that its backlog is sorted again. */
+  reload(weight: number): void {
+    this.link.session.egress.queue!.configure({
+      ...ONE_TRAFFIC_CLASS,
+      weights: new Map([["OTHER", weight]]),
+    });
+  }
+
   /** Lets the link take everything, and returns the publisher and the number of each message so far. */
   drain(): [name: string, number: number][] {
     this.take(Number.POSITIVE_INFINITY);
@@ -120,6 +128,11 @@ class Box {
     expect([usedBytes, senderFlows.used]).toEqual([0, 0]);
     return arrived.map(([name]) => name);
   }
+}
+
+function publishUntilPaused({ peer, publish }: Publisher): void {
+  peer.link.canPause = true;
+  while (!peer.session.awaitsRoom) publish(10);
 }
 
 /** The link had begun to send at most this many messages when it became congested. */
@@ -190,6 +203,20 @@ describe.each(LINKS)("on a congested %s, order is kept", (kind) => {
     own.peer.send(...withHeaders(verb, "to.inbox", `${status}\r\nNumber: #own 500#`));
     expect(numbersOf("own", box.drain())).toEqual(range(501));
   });
+
+  test.each([" 404 No Messages", " 204 EOB"])(
+    "if a client's data ends with%s before two reloads",
+    (status) => {
+      const box = new Box(kind);
+      const own = box.client("own");
+      own.publish(500, "to.inbox");
+      box.edge("consumer").publish(1, "to.inbox $JS.ACK.S.c.1.1.1.1.0");
+      own.peer.send(...withHeaders("HPUB", "to.inbox", `${status}\r\nNumber: #own 500#`));
+      box.server.wait(200);
+      for (const weight of [2, 3]) box.reload(weight);
+      expect(numbersOf("own", box.drain())).toEqual(range(501));
+    },
+  );
 
   test.each([0, 200])(
     "if an old connection has a late message for another receiver after %d ms",
@@ -350,6 +377,24 @@ describe.each(["gateway", "route"] as const)("on a congested %s", (kind) => {
     expect(box.drainInOrder().lastIndexOf("caller")).toBeLessThan(2 * 210 + BEGUN_MAX);
   });
 
+  test.each(["before", "during"])("imported calls from %s a reload stay in their caller's order", (when) => {
+    const service = { account: "ACC2", subject: "to.service", to: "call", share: false };
+    const services = [{ ...service, response: "single", thresholdMillis: NEVER_MILLIS } as const];
+    const box = new Box(kind, { traffic: [{ account: "ACC", streams: [], services, mappings: [] }] });
+    const [caller, exporter] = [box.client("caller"), box.client("exporter", ACC2)];
+    const { egress } = box.link.session;
+    exporter.publish(500);
+    if (when === "before") caller.publish(2, "call");
+    else exporter.peer.send(...range(5 * SLICE_STEPS).flatMap(() => ["PUB to.all 0", ""]));
+    box.server.wait(200);
+    box.reload(2);
+    expect(egress.queue!.isSorting).toBe(when === "during");
+    caller.publish(2, "call");
+    while (egress.queue!.isSorting) egress.queue!.sortSlice();
+    caller.publish(2, "call");
+    box.drainInOrder();
+  });
+
   test("a client cannot hold up another account by naming it as the caller", () => {
     const box = new Box(kind);
     const [victim, forger] = [box.client("victim", ACC2), box.client("forger")];
@@ -400,6 +445,26 @@ test("senders that take turns in the shared flow search for their earlier connec
   box.drainInOrder();
 });
 
+test("after the table was briefly full, only senders that may have used the shared flow wait for it", () => {
+  const box = new Box("gateway", { backlogBytesMax: 8_000_000 });
+  const [quiet, noisy] = [box.edge("quiet"), box.edge("noisy")];
+  const { queue } = box.link.session.egress;
+  noisy.publish(2_000);
+  box.server.wait(200);
+  const crowd = range(170).map((at) => box.client(`c${at}`));
+  for (const each of crowd) each.publish(1);
+  expect(queue!.lastFlow!.sender).toBeNull();
+  noisy.publish(1);
+  box.take(600_000);
+  for (const each of [quiet, crowd[168]!, box.client("c169")]) {
+    noisy.publish(1);
+    each.publish(1);
+    expect(queue!.lastFlow!.sender).not.toBeNull();
+  }
+  noisy.publish(1);
+  expect(box.drainInOrder().indexOf("quiet")).toBeLessThan(600 + 2 * BEGUN_MAX);
+});
+
 describe("at max_backlog", () => {
   const dropped = ({ link }: Box): number => link.session.counters[Count.Dropped]!;
 
@@ -415,6 +480,32 @@ describe("at max_backlog", () => {
     expect([dropped(box) > 0, numbersOf("upload", box.drain())]).toEqual([true, range(5_900)]);
   });
 
+  test("a new connection does not overtake a backlog because a paused socket had a message left", () => {
+    const box = new Box("gateway", { backlogBytesMax: 8_000_000 });
+    const old = box.client("old");
+    publishUntilPaused(old);
+    box.client("new").publish(1);
+    box.take(100_000);
+    old.publish(1);
+    expect(box.drainInOrder().slice(-2)).toContain("new");
+  });
+
+  test("a new connection stops waiting for a paused one that has sent more than its sockets hold", () => {
+    const box = new Box("gateway", { backlogBytesMax: 8_000_000 });
+    box.link.answersPings = false;
+    const noisy = box.client("noisy");
+    const fill = (): void => {
+      while (!noisy.peer.session.awaitsRoom) noisy.peer.send("PUB to.all 50000", ".".repeat(50_000));
+    };
+    publishUntilPaused(noisy);
+    const late = box.client("late");
+    late.publish(1);
+    for (let megabytes = 0; megabytes < 22; megabytes++, fill()) box.take(1_000_000);
+    late.publish(1);
+    box.take(200_000);
+    expect(box.link.receivedRaw().includes("#late 1#")).toBe(true);
+  });
+
   test("the end of a refused upload does not slip through while the link is over its limit", () => {
     const box = new Box("gateway", { backlogBytesMax: 8_000_000 });
     const [upload, large] = [box.client("upload"), box.client("large")];
@@ -426,6 +517,24 @@ describe("at max_backlog", () => {
     box.take(30_000);
     upload.peer.send("PUB to.all 10", "#upload 1#");
     expect([dropped(box), numbersOf("upload", box.drain())]).toEqual([2, []]);
+  });
+
+  test.each(["paused", "idle"])("a shrinking share spares small senders while the largest is %s", (state) => {
+    const box = new Box("gateway", { backlogBytesMax: 8_000_000 });
+    box.link.answersPings = false;
+    const [quiet, pausable, other] = [box.edge("quiet"), box.edge("pausable"), box.client("other", ACC2)];
+    pausable.peer.link.canPause = true;
+    if (state === "paused") publishUntilPaused(box.edge("noisy"));
+    else box.edge("noisy").publish(5_900);
+    const slow = box.server.spoke("slow", ACC);
+    slow.send("LS+ feed");
+    slow.readableBytes = 0;
+    box.client("feed").publish(1_000, "feed");
+    box.server.wait(100);
+    quiet.publish(10);
+    pausable.publish(10);
+    other.publish(200);
+    expect([pausable.peer.session.awaitsRoom, dropped(box)]).toEqual([false, 0]);
   });
 
   test("a dedicated route has a share of its own beside its account's slow edge servers", () => {

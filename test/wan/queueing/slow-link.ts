@@ -43,6 +43,7 @@ export class Link {
       meter: null,
       isSystem: (id: number) => names.text(id) === "SYS",
       now: () => this.now,
+      cpuMillis: () => this.now,
       dateOf: (at: Millis) => START_DATE + at,
     };
     this.queue = new FlowQueue(core, options, true);

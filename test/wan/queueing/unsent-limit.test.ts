@@ -5,20 +5,24 @@ import { expect, test } from "bun:test";
 import { fdOf } from "../../../src/connection/link/transport.ts";
 import { SocketOptions } from "../../../src/connection/linux/socket-options.ts";
 import type { Millis } from "../../../src/lib/clock.ts";
-import { UnsentLimit } from "../../../src/wan/queueing/unsent-limit.ts";
+import { UnsentLimit, type UnsentLimiter } from "../../../src/wan/queueing/unsent-limit.ts";
 import { testUnless, whyNoLinux } from "../../lab/skip.ts";
 
 const KIB = 1024;
+
+function recordingIn(limits: number[], unsentBytes = () => 1): UnsentLimiter {
+  return {
+    limitUnsent: (_fd, bytes) => void limits.push(bytes),
+    sendBufferBytes: () => 0,
+    tcpInfo: () => ({ unsentBytes: unsentBytes(), pacingBytesPerSecond: 0 }),
+  };
+}
 
 /** A socket over a link of this rate, whose queue the limit decides. Returns the limits that were set. */
 function limits(bytesPerMilli: number, seconds: number): number[] {
   let now: Millis = 0;
   const set: number[] = [];
-  const limiter = {
-    limitUnsent: (_fd: number, bytes: number) => void set.push(bytes),
-    sendBufferBytes: () => 0,
-  };
-  const limit = new UnsentLimit(limiter, 1, { now: () => now });
+  const limit = new UnsentLimit(recordingIn(set), 1, { now: () => now }, () => {});
   while (now < seconds * 1_000) {
     const room = set.at(-1)!;
     limit.wrote(room, 1e9);
@@ -37,14 +41,27 @@ test("the queue holds what the link sends in 20 ms, and at least 12 KiB", () => 
   expect(limits(1e9, 1).at(-1)).toBe(3 * KIB * KIB);
 });
 
+test.each(["drained", "isExceeded"] as const)(
+  "the queue grows until it lasts for a busy server's turn, which begins with %s()",
+  (event) => {
+    const [bytesPerMilli, turnMillis] = [5_000, 100];
+    let now: Millis = 0;
+    const set: number[] = [];
+    const unsentBytes = () => Math.max(0, set.at(-1)! - bytesPerMilli * turnMillis);
+    const limit = new UnsentLimit(recordingIn(set, unsentBytes), 1, { now: () => now }, () => {});
+    while (unsentBytes() === 0 && now < 1_000) {
+      limit.wrote(set.at(-1)!, 1e9);
+      now += turnMillis;
+      limit[event]();
+    }
+    expect(set.at(-1)).toBe(768 * KIB);
+  },
+);
+
 test("a link that becomes slow gets a short queue again, also if its output never stops", () => {
   let now: Millis = 0;
   const set: number[] = [];
-  const limiter = {
-    limitUnsent: (_fd: number, bytes: number) => void set.push(bytes),
-    sendBufferBytes: () => 0,
-  };
-  const limit = new UnsentLimit(limiter, 1, { now: () => now });
+  const limit = new UnsentLimit(recordingIn(set), 1, { now: () => now }, () => {});
   const send = (bytesPerMilli: number): void => {
     for (let i = 0; i < 1_000; i++) {
       now += 1;
@@ -55,6 +72,50 @@ test("a link that becomes slow gets a short queue again, also if its output neve
   expect(set.at(-1)).toBeGreaterThan(500_000);
   send(100);
   expect(set.at(-1)).toBe(12 * KIB);
+});
+
+/** Offers 4 KiB at a time for ten seconds to a kernel that accepts up to 64 KiB, whatever its limit is. */
+function saturate(bytesPerSecond: number, pacingBytesPerSecond = 1.2 * bytesPerSecond) {
+  let [now, retryAt, unsentBytes] = [0, 0, 0];
+  const seen = { mostUnsentBytes: 0, idleMillis: 0, questions: 0 };
+  const after = (millis: Millis) => {
+    retryAt = now + millis;
+    return () => {};
+  };
+  const tcpInfo = () => {
+    seen.questions++;
+    return { unsentBytes, pacingBytesPerSecond };
+  };
+  const limit = new UnsentLimit({ ...recordingIn([]), tcpInfo }, 1, { now: () => now, after }, () => {});
+  for (; now < 10_000; now++) {
+    if (now >= retryAt) limit.drained();
+    for (; unsentBytes < 64 * KIB && !limit.isExceeded(); unsentBytes += 4 * KIB)
+      limit.wrote(4 * KIB, 4 * KIB);
+    seen.mostUnsentBytes = Math.max(seen.mostUnsentBytes, unsentBytes);
+    if (unsentBytes === 0) seen.idleMillis++;
+    unsentBytes = Math.max(0, unsentBytes - bytesPerSecond / 1_000);
+  }
+  return seen;
+}
+
+test.each([
+  [50, 7],
+  [400, 16],
+  [2_000, 16],
+  [4_000, 16],
+])("a link of %d kbit/s stays busy with at most %d KiB in the kernel", (kbits, kib) => {
+  const { mostUnsentBytes, idleMillis } = saturate(kbits * 125);
+  expect(mostUnsentBytes).toBeLessThanOrEqual(kib * KIB);
+  expect(idleMillis).toBe(0);
+});
+
+test("a fast link, and one whose rate the kernel does not report, are left to the kernel's own limit", () => {
+  expect(saturate(12_500_000).mostUnsentBytes).toBeGreaterThanOrEqual(64 * KIB);
+  expect(saturate(6_250, 0).mostUnsentBytes).toBeGreaterThanOrEqual(64 * KIB);
+});
+
+test("a peer that stops reading costs about ten wake-ups per second", () => {
+  expect(saturate(0, 600_000).questions).toBeLessThan(120);
 });
 
 testUnless(whyNoLinux(), "a socket with a limit takes little more than its peer does", async () => {
