@@ -47,7 +47,10 @@ export class Conflicts {
     // If our user has permissions, the hub does not send us existing presence subscriptions, so an empty
     // `claims` proves nothing. The hub still passes on replies to probes, so wait for one.
     const mayHaveConflict = claims.length > 0 || session.rights.hasPermissions || session.entry.wasFenced;
-    return now >= session.snapshotAt + (mayHaveConflict ? REPLY_MILLIS : 0);
+    if (!mayHaveConflict) return true;
+    // Another pair shares our host, and may be slow to reply just because this process is starting.
+    const isMoving = claims.some(({ gateway }) => areInOtherPairs(this.core.name, gateway));
+    return this.core.readUntil() >= session.snapshotAt + (isMoving ? FAILOVER_TIMEOUT_MILLIS : REPLY_MILLIS);
   }
 
   /** Closes our inbound gateway connections if a conflicting server has our gateway name. A server of another

@@ -100,6 +100,21 @@ test("regions of one gateway stay distinct if their names look like those of pai
   expect(presence!.regions).toHaveLength(3);
 });
 
+test("a new pair leaves an account to a pair that needs more than a second to reply", () => {
+  const cluster = "A/1(y)";
+  const scene = new Scene("A@b/1", [presenceOf({ cluster })]).pass(1_200);
+  scene.replies = (repliesTo) => presenceOf({ cluster, repliesTo });
+  const { conflicts } = scene.pass(5_000).server.core.failover;
+  expect([scene.hub.session.ready, scene.logins(), conflicts.serverIn("$G")]).toEqual([false, [], "A/1"]);
+});
+
+test("a server whose input is unread does not conclude that a conflicting server is silent", () => {
+  const scene = new Scene("shop", [presenceOf()]);
+  const readUntil = scene.server.now;
+  scene.server.core.environment.readUntil = () => readUntil;
+  expect(scene.pass(1_000).hub.session.ready).toBeFalse();
+});
+
 test("a pair that waits for its accounts is ready, unless a credentials file is unusable", () => {
   const cluster = "A/1(y)";
   const scene = new Scene("A@b/1", [presenceOf({ cluster })]);
