@@ -96,7 +96,8 @@ export async function bench(invocation: Invocation, out: Out): Promise<number> {
   }
   const { measure } = await import("./load/measure.ts");
   const { ProgressLines } = await import("./load/progress.ts");
-  const { reportHtml, reportText } = await import("./load/render.ts");
+  const { reportHtml } = await import("./load/page.ts");
+  const { reportText } = await import("./load/render.ts");
   const { json, html } = invocation.flags;
   const progress = new ProgressLines(out, process.stderr.isTTY === true);
   const interrupt = new AbortController();

@@ -27,6 +27,17 @@ test("the percentiles of several processes are those of all their messages", () 
   expect(delayMillis!.p99 / 60_000).toBeCloseTo(1);
 });
 
+test.each<[string, number, (number: number) => number, number]>([
+  ["a queue that grows", 100, (number) => 30 + 2 * number, 100],
+  ["stalls that delay four messages of five", 100, (number) => 30 + 200 * (number % 5), 0],
+  ["a queue that has drained", 100, (number) => 30 + Math.max(0, 800 - 10 * number), 0],
+  ["a single late message", 2, (number) => 30 + 500 * number, 0],
+])("the standing queue of %s", (_, count, delayOf, queueMillis) => {
+  const tally = new Tally();
+  for (let i = 0; i < count; i++) tally.receive(tally.send(i >= count / 2), delayOf(i));
+  expect(tally.queueMillis).toBe(queueMillis);
+});
+
 test("a long test forgets old numbers, and does not mistake new ones for them", () => {
   const tally = tallyOf(1, [0]);
   while (tally.sent <= REMEMBERED_COUNT + 1) tally.send();

@@ -8,6 +8,8 @@ interface Line {
   readonly color?: string;
   /** The lengths of dashes and gaps, as in `stroke-dasharray`. By default, the line is solid. */
   readonly dashes?: string;
+  /** Whether each point is marked. */
+  readonly hasDots?: boolean;
   /** Points for the plot: x on the scale of the chart, y unchanged. */
   readonly points: readonly (readonly [x: number, y: number])[];
 }
@@ -66,15 +68,16 @@ export function lineChart({ title, unit, xUnit, ticks = [], isLog = false, lines
     `<path d="M${LEFT_MARGIN} ${at(down(value))}H${WIDTH - RIGHT_MARGIN}" class="grid"/>`,
     words(LEFT_MARGIN - 8, down(value) + 4, figureText(value), "end"),
   ]);
-  const drawn = lines.map(({ name, points: own, color: chosen, dashes = "none" }, index) => {
+  const drawn = lines.map(({ name, points: own, color: chosen, dashes = "none", hasDots }, index) => {
     const color = chosen ?? COLORS[index % COLORS.length]!;
-    const path = own
+    const places = own
       .filter(([, value]) => !isLog || value > 0)
-      .map(([left, value]) => `${at(across(left))},${at(down(value))}`)
-      .join(" ");
+      .map(([left, value]) => [at(across(left)), at(down(value))]);
+    const path = places.join(" ");
     const key = TOP_MARGIN + 12 + index * 20;
     return [
       `<polyline points="${path}" fill="none" stroke="${color}" stroke-width="2" stroke-dasharray="${dashes}"/>`,
+      ...(hasDots ? places : []).map(([cx, cy]) => `<circle cx="${cx}" cy="${cy}" r="3" fill="${color}"/>`),
       `<line x1="${WIDTH - RIGHT_MARGIN + 14}" x2="${WIDTH - RIGHT_MARGIN + 34}" y1="${key}" y2="${key}" ` +
         `stroke="${color}" stroke-width="3" stroke-dasharray="${dashes}"/>`,
       words(WIDTH - RIGHT_MARGIN + 40, key + 4, name, "start"),
@@ -144,10 +147,9 @@ function part({ min, max, isLog }: Scale, value: number): number {
 
 function evenly({ min, max, isLog }: Scale): number[] {
   const steps = isLog ? Math.round(Math.log10(max / min)) : TICKS;
-  return Array.from({ length: steps + 1 }, (_, step) => {
-    const share = step / steps;
-    return isLog ? min * (max / min) ** share : min + (max - min) * share;
-  });
+  return Array.from({ length: steps + 1 }, (_, step) =>
+    isLog ? min * 10 ** step : min + (max - min) * (step / steps),
+  );
 }
 
 export function words(x: number, y: number, text: string, anchor: "start" | "middle" | "end"): string {

@@ -10,14 +10,14 @@ svg { display: block; max-width: 100%; height: auto; margin: 0 0 1.5rem; }
 `;
 
 /** Returns a whole page under the heading `title`. `parts` are markup, whose text is already escaped. */
-export function htmlPage(title: string, parts: readonly string[]): string {
+export function htmlPage(title: string, parts: readonly string[], moreStyle = ""): string {
   return `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 ${element("title", title)}
-<style>${STYLE}</style>
+<style>${STYLE}${moreStyle}</style>
 </head>
 <body>
 ${[element("h1", title), ...parts].join("\n")}

@@ -8,7 +8,6 @@
 import { randomBytes } from "node:crypto";
 import type { Msg, Subscription } from "@nats-io/transport-node";
 import { type Endpoint, rawHeaderOf } from "./endpoint.ts";
-import { Gaps } from "./gaps.ts";
 import type { ClientReconnect, Gap, LoadInterval, Workload } from "./report.ts";
 import { Delays, Tally, type TallySnapshot } from "./tally.ts";
 
@@ -20,8 +19,13 @@ export interface Measurement {
   readonly responses: TallySnapshot;
   /** The messages' times in transit, as encoded `Delays`. */
   readonly transitDelays: string;
+  readonly queueMillis: number;
+  /** The shortest time by which a message of the step's second half was sent late. */
+  readonly lagMillis: number;
   /** The total time for which messages were due, but the window was full. */
   readonly blockedMillis: number;
+  /** The share of the window that the messages would have filled even without any queue. */
+  readonly windowShare: number;
   /** The CPU time of this process while it was sending, as a share of one core. */
   readonly cpu: number;
   /** The share of that time for which this process did not run. */
@@ -80,10 +84,9 @@ export function randomText(sizeBytes: number): Buffer {
 export class LoadTest {
   readonly #messages = new Tally();
   readonly #responses = new Tally();
-  readonly #messageGaps = new Gaps();
-  readonly #responseGaps = new Gaps();
   readonly #transitDelays = new Delays();
   readonly #timeline = Array.from({ length: INTERVAL_COUNT }, () => ({ received: 0, delayMillis: 0 }));
+  readonly #window: number;
   readonly #subject: string;
   readonly #inbox: string;
   readonly #subscriptions: readonly Subscription[];
@@ -94,9 +97,9 @@ export class LoadTest {
   #pausedMillis = 0;
   #longestPauseMillis = 0;
   #blockedMillis = 0;
+  #lagMillis: number | null = null;
   /** The last arrival of a message or a response. */
   #lastArrival = 0;
-  #lastMessageArrival = 0;
 
   constructor(
     private readonly from: Endpoint,
@@ -104,6 +107,7 @@ export class LoadTest {
     private readonly load: Workload,
     private readonly text: Buffer,
   ) {
+    this.#window = Math.min(WINDOW_MESSAGES, Math.ceil(WINDOW_BYTES / load.sizeBytes));
     // Each has its own ID, because the two prefixes may be the same.
     this.#subject = `${load.subjectPrefix}.${randomBytes(6).toString("hex")}`;
     this.#inbox = `${load.inboxPrefix}.${randomBytes(6).toString("hex")}`;
@@ -148,17 +152,21 @@ export class LoadTest {
     if (!interrupted) await Bun.sleep(LINGER_MILLIS);
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     return {
-      seconds: (Math.max(end, this.#lastMessageArrival) - start) / 1000,
+      seconds: Math.max(end - start, this.#messages.lastArrival) / 1000,
       interrupted,
       messages: this.#messages.snapshot(interrupted),
       responses: this.#responses.snapshot(interrupted),
       transitDelays: this.#transitDelays.encoded(),
+      queueMillis: Math.max(this.#messages.queueMillis, this.#responses.queueMillis),
+      lagMillis: this.#lagMillis ?? 0,
       blockedMillis: this.#blockedMillis,
+      windowShare:
+        Math.max(this.#messages.pathMillis, this.#responses.pathMillis) / (end - start) / this.#window,
       cpu: (user + system) / 1000 / (end - start),
       pausedShare,
       pauseMillis: this.#longestPauseMillis,
-      messageGap: this.#messageGaps.finish(end - start, this.#messages.inFlight > 0),
-      responseGap: this.#responseGaps.finish(end - start, this.#responses.inFlight > 0),
+      messageGap: this.#messages.longestGap(end - start),
+      responseGap: this.#responses.longestGap(end - start),
       reconnects: (["from", "to"] as const).flatMap((name) =>
         this[name].reconnects
           .splice(0)
@@ -196,13 +204,12 @@ export class LoadTest {
 
   async #sendAll(): Promise<void> {
     const { rate, seconds, sizeBytes } = this.load;
-    const window = Math.min(WINDOW_MESSAGES, Math.ceil(WINDOW_BYTES / sizeBytes));
     const batch = Math.min(BATCH_MESSAGES, Math.ceil(BATCH_BYTES / sizeBytes));
     const start = this.#start;
     let sentAt = start;
     for (let now = start; now - start < seconds * 1000 && !this.#isStopped; now = this.#wakeUp()) {
       const due = rate === null ? batch : Math.floor(((now - start) * rate) / 1000) + 1 - this.#messages.sent;
-      const room = window - Math.max(this.#messages.inFlight, this.#responses.inFlight);
+      const room = this.#window - Math.max(this.#messages.inFlight, this.#responses.inFlight);
       const isSilent = now - Math.max(sentAt, this.#lastArrival) >= SILENCE_MILLIS;
       const count = Math.min(due, Math.max(room, isSilent ? 1 : 0), batch);
       const pausedBefore = this.#pausedMillis;
@@ -225,11 +232,13 @@ export class LoadTest {
   }
 
   #send(now: number): void {
-    const { rate, subjectCount, sizeBytes } = this.load;
-    const number = this.#messages.send();
+    const { rate, seconds, subjectCount, sizeBytes } = this.load;
+    const isInSecondHalf = now - this.#start >= (1000 * seconds) / 2;
+    const number = this.#messages.send(isInSecondHalf);
     const isRequest = this.#requestsBefore(number + 1) > this.#responses.sent;
-    if (isRequest) this.#responses.send();
+    if (isRequest) this.#responses.send(isInSecondHalf);
     const due = rate === null ? now : this.#start + (1000 * number) / rate;
+    if (isInSecondHalf) this.#lagMillis = Math.min(this.#lagMillis ?? now - due, now - due);
     const textAt = (number * sizeBytes) % TEXT_BYTES;
     // Copy the text, because the client library keeps a reference to the payload until it is written.
     const payload = Buffer.from(this.text.subarray(textAt, textAt + sizeBytes));
@@ -254,14 +263,11 @@ export class LoadTest {
   #recordMessage(message: Msg): boolean {
     const view = this.#arrived(message);
     if (view === null) return false;
-    const now = this.#lastArrival;
-    const delayMillis = now - view.getFloat64(DUE_AT, true);
-    if (!this.#messages.receive(this.#numberOf(view), delayMillis)) return false;
+    const at = this.#lastArrival - this.#start;
+    const delayMillis = this.#lastArrival - view.getFloat64(DUE_AT, true);
+    if (!this.#messages.receive(this.#numberOf(view), delayMillis, at)) return false;
     this.#transitDelays.record(delayMillis - view.getFloat32(SENT_AT, true) - this.#pausedMillis);
-    this.#messageGaps.arrive(now - this.#start);
-    this.#lastMessageArrival = now;
-    const interval =
-      this.#timeline[Math.floor((INTERVAL_COUNT * (now - this.#start)) / 1000 / this.load.seconds)];
+    const interval = this.#timeline[Math.floor((INTERVAL_COUNT * at) / 1000 / this.load.seconds)];
     if (interval !== undefined) {
       interval.received++;
       interval.delayMillis = Math.max(interval.delayMillis, delayMillis);
@@ -277,8 +283,8 @@ export class LoadTest {
     const view = this.#arrived(message);
     if (view !== null) {
       const delayMillis = this.#lastArrival - view.getFloat64(DUE_AT, true);
-      if (this.#responses.receive(this.#requestsBefore(this.#numberOf(view)), delayMillis))
-        this.#responseGaps.arrive(this.#lastArrival - this.#start);
+      const number = this.#requestsBefore(this.#numberOf(view));
+      this.#responses.receive(number, delayMillis, this.#lastArrival - this.#start);
     } else if (message.data.length === 0 && rawHeaderOf(message).length === 0) this.#probe = "answered";
   }
 

@@ -12,6 +12,7 @@ import { problemsOf } from "./render.ts";
 import type { LoadedServer, LoadReport, LoadStep, SweepResult, Workload } from "./report.ts";
 import { stepOf } from "./step.ts";
 import { sweep } from "./sweep.ts";
+import { verdictOf } from "./verdict.ts";
 
 export interface LoadPlan {
   readonly ends: LoadEnds;
@@ -33,13 +34,11 @@ export async function measure(
   interrupt: AbortSignal,
 ): Promise<LoadReport> {
   const { ends, load } = plan;
-  const { from, to, monitors } = await new Promise<CheckedServers>((resolve, reject) => {
-    interrupt.addEventListener("abort", () => reject(new Error("interrupted before the load began")));
-    checkServers(plan).then(resolve, reject);
-  });
+  const { from, to, monitors } = await unlessAborted(checkServers(plan), interrupt);
   const machine = { cpuModel: cpus()[0]?.model.trim() || "unknown CPU", coreCount: availableParallelism() };
   const head = { date: new Date().toISOString(), version: PRODUCT_VERSION, machine, from, to, load };
   const generator = new LoadGenerator(ends, plan.processCount ?? 1);
+  interrupt.addEventListener("abort", () => generator.stop());
   const steps: LoadStep[] = [];
   const errors: string[] = [];
   let interrupted = false;
@@ -65,12 +64,15 @@ export async function measure(
     const lastStart = performance.now() + maxMillis - 1000 * load.seconds;
     const timeout = AbortSignal.timeout(maxMillis);
     const stop = AbortSignal.any([interrupt, timeout]);
+    timeout.addEventListener("abort", () => generator.stop());
     const result = await sweep(load.rate!, maxRate, {
       run: async (rate) => {
         if (performance.now() > lastStart) return "max-duration";
         return (await run(rate, stop)) ?? (timeout.aborted ? "max-duration" : "interrupt");
       },
       addProcess: () => plan.processCount === null && generator.addProcess(),
+      lacksQueue: (highestRate) =>
+        verdictOf(steps, { highestRate, endedBy: "latency" }).reason === "no-queue",
     });
     return { budgetMillis: load.budgetMillis!, ...result };
   };
@@ -82,6 +84,7 @@ export async function measure(
       ...head,
       steps,
       sweep: result,
+      verdict: verdictOf(steps, result),
       interrupted,
       problems: [...problemsOf(steps, result), ...errors],
     };
@@ -90,11 +93,14 @@ export async function measure(
   }
 }
 
-interface CheckedServers extends Pick<LoadReport, "from" | "to"> {
-  readonly monitors: readonly ServerMonitor[];
+function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    signal.addEventListener("abort", () => reject(new Error("interrupted before the load began")));
+    work.then(resolve, reject);
+  });
 }
 
-async function checkServers({ ends, load, monitorUrls }: LoadPlan): Promise<CheckedServers> {
+async function checkServers({ ends, load, monitorUrls }: LoadPlan) {
   return {
     from: await checkEnd(ends[0], load),
     to: await checkEnd(ends[1], load),
@@ -127,27 +133,14 @@ async function runStep(
   stop: AbortSignal,
 ): Promise<LoadStep> {
   stop.throwIfAborted();
-  const stopped = Promise.withResolvers<void>();
-  const onStop = (): void => {
-    generator.stop();
-    stopped.resolve();
-  };
-  stop.addEventListener("abort", onStop);
-  try {
-    await Promise.race([generator.prepare(load), stopped.promise]);
-    stop.throwIfAborted();
-    progress.began(load);
-    const watched = Promise.all(monitors.map((monitor) => monitor.watch(load.seconds, stop)));
-    const step = stepOf(load, await generator.run());
-    const servers = (await watched).map((usage) => ({
-      ...usage,
-      cpuMicrosPerMessage:
-        usage.cpu === null || step.messages.received === 0
-          ? null
-          : (1e6 * usage.cpu) / step.messagesPerSecond,
-    }));
-    return { ...step, servers };
-  } finally {
-    stop.removeEventListener("abort", onStop);
-  }
+  await unlessAborted(generator.prepare(load), stop);
+  progress.began(load);
+  const watched = Promise.all(monitors.map((monitor) => monitor.watch(load.seconds, stop)));
+  const step = stepOf(load, await generator.run());
+  const servers = (await watched).map((usage) => ({
+    ...usage,
+    cpuMicrosPerMessage:
+      usage.cpu === null || step.messages.received === 0 ? null : (1e6 * usage.cpu) / step.messagesPerSecond,
+  }));
+  return { ...step, servers };
 }

@@ -1,7 +1,8 @@
 // Shows the progress of a load test on standard error.
 
 import type { Out } from "../output.ts";
-import { paceText, stepLine } from "./render.ts";
+import { paceText } from "./conclusion.ts";
+import { stepLine } from "./render.ts";
 import type { LoadStep, Workload } from "./report.ts";
 
 const TERMINAL_MILLIS = 1000;

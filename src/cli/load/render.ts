@@ -1,42 +1,40 @@
-// Puts the report of a load test into words, as text or as an HTML page. The page adds a summary and charts.
+// Puts the figures of a load test into tables and sentences, and the whole report into text.
 
 import { grouped } from "../../monitoring/api/format.ts";
 import { table } from "../output.ts";
-import { type Chart, figureText, lineChart } from "./chart.ts";
-import { element, htmlPage, htmlTable } from "./html.ts";
+import { figureText } from "./chart.ts";
+import { explanationOf, headlineOf, paceText, percent, statusOf } from "./conclusion.ts";
 import { REACH_MILLIS } from "./monitor.ts";
-import type { Gap, LoadedServer, LoadReport, LoadStep, SweepResult, Workload } from "./report.ts";
+import type { Gap, LoadedServer, LoadReport, LoadStep, StepFinding, SweepResult } from "./report.ts";
 import { FAULTS } from "./step.ts";
+import { findingOf } from "./verdict.ts";
 
 /** A paragraph, or a table whose first row is its head. */
-type Section = string | readonly (readonly string[])[];
+export type Section = string | readonly (readonly string[])[];
 
-const ENDINGS: Readonly<Record<SweepResult["endedBy"], string>> = {
-  latency: "At a higher rate, the deployment exceeded the budget.",
-  rate: "At a higher rate, the deployment did not keep up.",
-  loss: "The sweep stopped because messages were lost, duplicated or reordered.",
-  generator: "The deployment may carry more.",
-  "max-rate": "The sweep reached --max-rate, so the deployment may carry more.",
-  "max-duration": "The sweep reached --max-duration, so the deployment may carry more.",
-  interrupt: "The sweep was interrupted, so the deployment may carry more.",
+const OUTCOMES: Readonly<Record<StepFinding, string>> = {
+  queue: "queue built up",
+  loss: "delivery faults",
+  "no-queue": "late, no queue",
+  outage: "outage",
+  generator: "generator saturated",
+  window: "window too small",
+  machine: "machine too busy",
 };
 
-const SPOILED_NOTE = "Steps in which the load generator or its machine was the limit are not plotted.";
+const SPOILED_NOTE =
+  "Steps in which the load generator or its machine was the limit say nothing about the deployment.";
+const CPU_NOTE = `A dash marks a missing sample. Sampling begins ${REACH_MILLIS / 1000} s into a step.`;
 
 export function reportText(report: LoadReport): string {
-  const sections = [headOf(report), ...detailsOf(report), conclusionOf(report)];
+  const sections = [
+    setupOf(report)
+      .map((entry) => entry.join(": "))
+      .join("\n"),
+    ...detailsOf(report).flatMap(({ sections }) => sections),
+    [`${headlineOf(report)}.`, ...explanationOf(report), ...statusOf(report)].join("\n"),
+  ];
   return sections.map((each) => (typeof each === "string" ? each : table(each, 1).join("\n"))).join("\n\n");
-}
-
-export function reportHtml(report: LoadReport): string {
-  const markup = (each: Section): string =>
-    typeof each === "string" ? element("p", each).replaceAll("\n", "<br>\n") : htmlTable(each);
-  return htmlPage("Load test", [
-    ...[conclusionOf(report), ...summaryOf(report), headOf(report)].map(markup),
-    ...chartsOf(report).map(lineChart),
-    ...(report.sweep !== null && report.steps.some(isSpoiled) ? [markup(SPOILED_NOTE)] : []),
-    ...detailsOf(report).map(markup),
-  ]);
 }
 
 /** A sweep is expected to end with a step that is too fast, so only a fixed rate can be missed. */
@@ -57,31 +55,27 @@ export function problemsOf(steps: readonly LoadStep[], sweep: SweepResult | null
   return steps[0]!.failure === "rate" ? ["rate not reached"] : faults;
 }
 
-export function paceText(rate: number | null): string {
-  return rate === null ? "maximum throughput" : `${grouped(rate)} messages/s`;
-}
-
 export function stepLine(step: LoadStep): string {
   const p99 = figureText(step.messages.delayMillis?.p99 ?? null);
   return `${paceText(step.rate)}: p99 ${p99} ms, ${step.held ? "passed" : outcomeOf(step)}`;
 }
 
-function headOf(report: LoadReport): string {
+export function setupOf(report: LoadReport): (readonly [name: string, value: string])[] {
   const { date, version, machine, from, to, load, steps } = report;
   const server = (end: LoadedServer): string =>
     `${end.url} (${end.name}, which announces protocol version ${end.version})`;
   const each = steps.some(({ processCount }) => processCount > 1) ? " for each process" : "";
+  const messages = `${grouped(load.sizeBytes)} B on ${grouped(load.subjectCount)} subjects${each}`;
   return [
-    `isthmus bench ${version}, ${date.slice(0, 19).replace("T", " ")} UTC`,
-    `Generator: ${machine.cpuModel}, ${machine.coreCount} ${machine.coreCount === 1 ? "core" : "cores"}`,
-    `From: ${server(from)}`,
-    `To: ${server(to)}`,
-    `Load: ${scheduleOf(report)}, ${grouped(load.sizeBytes)} B on ${grouped(load.subjectCount)} subjects${each}, ` +
-      `${load.requestPercent}% requests`,
+    ["Test", `isthmus bench ${version}, ${date.slice(0, 19).replace("T", " ")} UTC`],
+    ["Generator", `${machine.cpuModel}, ${machine.coreCount} ${machine.coreCount === 1 ? "core" : "cores"}`],
+    ["From", server(from)],
+    ["To", server(to)],
+    ["Load", `${scheduleOf(report)}, ${messages}, ${load.requestPercent}% requests`],
     ...(load.budgetMillis === null
       ? []
-      : [`Budget: ${load.budgetMillis} ms one way for 99% of the messages`]),
-  ].join("\n");
+      : [["Budget", `${load.budgetMillis} ms one way for 99% of the messages`] as const]),
+  ];
 }
 
 function scheduleOf({ load, steps, sweep, interrupted }: LoadReport): string {
@@ -91,106 +85,48 @@ function scheduleOf({ load, steps, sweep, interrupted }: LoadReport): string {
   return `${paceText(load.rate)} until it was interrupted${after}`;
 }
 
-function conclusionOf({ steps, sweep, interrupted, problems }: LoadReport): string {
-  const lines = sweep === null ? steps.flatMap(limitOf) : sweepConclusionOf(steps, sweep);
-  if (problems.length > 0) lines.push(`FAILED: ${problems.join(", ")}.`);
-  else if (!interrupted) lines.push("OK: each message arrived once and in order.");
-  if (interrupted) {
-    const cause =
-      sweep?.endedBy === "max-duration" ? "--max-duration cut the last step" : "a signal cut the test";
-    lines.push(`INTERRUPTED: ${cause} short. Messages that were in flight are not counted.`);
-  }
-  return lines.join("\n");
+/** The only step of a test at a fixed rate, or the last step that held at the highest rate of a sweep. */
+export function mainStepOf({ steps, sweep }: LoadReport): LoadStep | undefined {
+  return steps.findLast(({ held, rate }) => sweep === null || (held && rate === sweep.highestRate));
 }
 
-function sweepConclusionOf(steps: readonly LoadStep[], sweep: SweepResult): string[] {
-  const { highestRate, budgetMillis, endedBy } = sweep;
-  // Each failure is at a lower rate than the one before it, so the last one marks the limit.
-  const failed = steps.findLast(({ failure, rate }) => failure !== null && rate! > (highestRate ?? 0));
-  if (highestRate === null) {
-    if (failed === undefined) return [];
-    return [...limitOf(failed), "The first rate did not hold. Try a lower --rate, or a higher --p99."];
-  }
-  return [
-    `The highest rate within the budget of ${budgetMillis} ms is ${paceText(highestRate)}.`,
-    ENDINGS[endedBy],
-    ...(failed === undefined
-      ? []
-      : [`The lowest rate that failed is ${paceText(failed.rate)}.`, ...limitOf(failed)]),
-  ];
-}
-
-/** The figures for a capacity review: those of the main step, and the gaps of each step with an outage. */
-function summaryOf(report: LoadReport): Section[] {
-  const main = report.steps.filter((step) => isMain(step, report));
-  return [
-    ...main.flatMap((step) => [throughputOf(step), ...serverTableOf(step)]),
-    ...cpuNoteOf(main),
-    ...report.steps.filter(hadOutage).map((step) => gapLinesOf(step).join("\n")),
-  ];
-}
-
-/** The only step of a test at a fixed rate, or the highest step of a sweep that held. */
-function isMain({ held, rate }: LoadStep, { sweep }: LoadReport): boolean {
-  return sweep === null || (held && rate === sweep.highestRate);
-}
-
-function hadOutage({ reconnects, messages, responses, messageGap, responseGap }: LoadStep): boolean {
+export function hadOutage({ reconnects, messages, responses, messageGap, responseGap }: LoadStep): boolean {
   const hasLoss = messages.lost + responses.lost > 0;
   return reconnects.length > 0 || hasLoss || messageGap.isUnfinished || responseGap.isUnfinished;
 }
 
-/** The latency of such a step says nothing about the deployment. */
-export function isSpoiled({ limitedBy }: LoadStep): boolean {
-  return limitedBy === "generator" || limitedBy === "machine";
-}
-
-function limitOf({ limitedBy, generatorCpu, generatorPauseMillis }: LoadStep): string[] {
-  const cpu = `${grouped(100 * generatorCpu)}% of a core`;
-  switch (limitedBy) {
-    case null:
-      return [];
-    case "deployment":
-      return ["The deployment is the limit. The latencies include the time in its queues."];
-    case "generator":
-      return [
-        `The load generator's CPU is the limit: its busiest process used ${cpu}.`,
-        "Run it with more --processes, on a machine that has free cores for them.",
-      ];
-    case "machine":
-      return [
-        "This machine is the limit, because it was too busy to run the load generator on time.",
-        `The generator got ${cpu}, and paused for up to ${grouped(generatorPauseMillis)} ms. Run it on an idle machine.`,
-      ];
-  }
-}
-
-function outcomeOf({ interrupted, failure, limitedBy }: LoadStep): string {
-  if (failure === "loss") return "delivery faults";
-  if (interrupted) return "interrupted";
-  if (failure === null) return "within budget";
-  if (limitedBy === "generator") return "generator saturated";
-  if (limitedBy === "machine") return "machine too busy";
-  return failure === "latency" ? "over budget" : "rate not reached";
+function outcomeOf(step: LoadStep): string {
+  if (step.failure === "loss") return OUTCOMES.loss;
+  if (step.interrupted) return "interrupted";
+  return step.held ? "within budget" : OUTCOMES[findingOf(step)!];
 }
 
 /** Of a sweep, it shows all steps briefly, and in full the highest that held and those with a fault. */
-function detailsOf(report: LoadReport): Section[] {
+export function detailsOf(report: LoadReport): { title: string; sections: Section[] }[] {
   const { steps, sweep } = report;
-  const shown = steps.filter((step) => isMain(step, report) || step.failure === "loss" || hadOutage(step));
-  return [
-    ...(sweep === null || steps.length === 0 ? [] : [sweepTableOf(steps)]),
-    ...shown.flatMap(stepSections),
-    ...cpuNoteOf(steps),
-  ];
+  const main = mainStepOf(report);
+  const details = steps
+    .filter((step) => step === main || step.failure === "loss" || hadOutage(step))
+    .map((step) => ({
+      title: `The step at ${paceText(step.rate)}${attemptOf(step, steps)}`,
+      sections: stepSections(step),
+    }));
+  if (sweep !== null && steps.length > 0) {
+    const note = steps.some(({ limitedBy }) => limitedBy !== null) ? [SPOILED_NOTE] : [];
+    details.unshift({ title: "All steps", sections: [sweepTableOf(steps), ...note] });
+  }
+  if (steps.some(({ servers }) => servers.some(({ cpu }) => cpu === null)))
+    details.at(-1)?.sections.push(CPU_NOTE);
+  return details;
+}
+
+function attemptOf(step: LoadStep, steps: readonly LoadStep[]): string {
+  const attempt = 1 + steps.filter(({ rate }) => rate === step.rate).indexOf(step);
+  return attempt === 1 ? "" : ` (attempt ${attempt})`;
 }
 
 function sweepTableOf(steps: readonly LoadStep[]): Section {
-  const attemptOf = ({ rate }: LoadStep, at: number): string => {
-    const attempt = 1 + at - steps.findIndex((first) => first.rate === rate);
-    return attempt === 1 ? "" : ` (attempt ${attempt})`;
-  };
-  const rows = steps.map((step, at) => [
+  const rows = steps.map((step) => [
     grouped(step.rate!),
     grouped(step.messagesPerSecond),
     figureText(step.messages.delayMillis?.p50 ?? null),
@@ -198,7 +134,7 @@ function sweepTableOf(steps: readonly LoadStep[]): Section {
     grouped(step.messages.lost + step.responses.lost),
     ...step.servers.map(({ cpu }) => percent(cpu)),
     grouped(step.processCount),
-    outcomeOf(step) + attemptOf(step, at),
+    outcomeOf(step) + attemptOf(step, steps),
   ]);
   const servers = steps[0]!.servers.map(({ name }) => `CPU of ${name}`);
   return [
@@ -215,6 +151,12 @@ function stepSections(step: LoadStep): Section[] {
   const delays = Object.entries({ "one way": messages, "round trip": responses }).flatMap(([name, c]) =>
     c.delayMillis === null ? [] : [[name, ...Object.values(c.delayMillis).map(figureText)]],
   );
+  const servers = step.servers.map(({ name, version, cpu, cpuMicrosPerMessage, memoryBytes }) => [
+    `${name} (${version})`,
+    percent(cpu),
+    figureText(cpuMicrosPerMessage),
+    figureText(memoryBytes === null ? null : memoryBytes / 2 ** 20),
+  ]);
   const events = [
     ...gapLinesOf(step),
     `The longest pause of the load generator itself lasted ${grouped(step.generatorPauseMillis)} ms.`,
@@ -229,7 +171,7 @@ function stepSections(step: LoadStep): Section[] {
     throughputOf(step),
     [["", "expected", "received", "lost", "duplicated", "reordered"], ...counts],
     [["latency in ms", "p50", "p90", "p99", "p99.9", "max"], ...delays],
-    ...serverTableOf(step),
+    [["server", "share of a core", "CPU µs per message", "peak MiB"], ...servers],
     events.join("\n"),
   ].filter((section) => section.length > 1);
 }
@@ -243,25 +185,6 @@ function throughputOf({ rate, messagesPerSecond, megabytesPerSecond, messages }:
   );
 }
 
-function serverTableOf({ servers }: LoadStep): Section[] {
-  const rows = servers.map(({ name, version, cpu, cpuMicrosPerMessage, memoryBytes }) => [
-    `${name} (${version})`,
-    percent(cpu),
-    figureText(cpuMicrosPerMessage),
-    figureText(memoryBytes === null ? null : memoryBytes / 2 ** 20),
-  ]);
-  return rows.length === 0
-    ? []
-    : [[["server", "share of a core", "CPU µs per message", "peak MiB"], ...rows]];
-}
-
-function cpuNoteOf(steps: readonly LoadStep[]): Section[] {
-  if (steps.every(({ servers }) => servers.every(({ cpu }) => cpu !== null))) return [];
-  return [
-    `A dash means that a server's CPU usage has no sample. Sampling begins ${REACH_MILLIS / 1000} s into a step.`,
-  ];
-}
-
 function gapLinesOf({ messageGap, responseGap, responses }: LoadStep): string[] {
   const line = (name: string, { millis, atSeconds, isUnfinished }: Gap): string =>
     `The longest gap between ${name} began after ${atSeconds.toFixed(1)} s, and lasted ` +
@@ -271,51 +194,4 @@ function gapLinesOf({ messageGap, responseGap, responses }: LoadStep): string[] 
   // The count of an interrupted step leaves out the requests in flight, which may be all of them.
   const hasRequests = responses.sent > 0 || responseGap.isUnfinished;
   return [line("messages", messageGap), ...(hasRequests ? [line("responses", responseGap)] : [])];
-}
-
-function chartsOf({ load, steps, sweep }: LoadReport): Chart[] {
-  const measured = steps.filter(
-    (step) => step.messages.delayMillis !== null && (sweep === null || !isSpoiled(step)),
-  );
-  // Of the steps that were repeated, the last attempt counts.
-  const byRate = [...new Map(measured.map((step) => [step.rate, step])).values()];
-  if (byRate.length === 0) return [];
-  if (sweep === null || byRate.length === 1) return timeCharts(byRate[0]!, load);
-  byRate.sort((a, b) => a.rate! - b.rate!);
-  const line = (name: string, millisOf: (step: LoadStep) => number) => ({
-    name,
-    points: byRate.map((step) => [step.rate!, millisOf(step)] as const),
-  });
-  const lines = [
-    line("p50", (step) => step.messages.delayMillis!.p50),
-    line("p99", (step) => step.messages.delayMillis!.p99),
-    { ...line(`budget, ${sweep.budgetMillis} ms`, () => sweep.budgetMillis), color: "#888888" },
-  ];
-  const title = "One-way latency by rate (logarithmic latency axis)";
-  return [{ title, unit: "ms", xUnit: "messages per second", isLog: true, lines }];
-}
-
-function timeCharts({ timeline, seconds }: LoadStep, load: Workload): Chart[] {
-  const length = load.seconds / timeline.length;
-  const intervals = timeline
-    .slice(0, Math.max(1, Math.floor(seconds / length + 0.01)))
-    .map((interval, at) => ({ ...interval, end: (at + 1) * length }));
-  const chart = (title: string, unit: string, name: string, points: [number, number][]): Chart => ({
-    title,
-    unit,
-    xUnit: "seconds",
-    lines: [{ name, points }],
-  });
-  const rates = intervals.map(({ end, received }): [number, number] => [end, received / length]);
-  const delays = intervals
-    .filter(({ received }) => received > 0)
-    .map(({ end, delayMillis }): [number, number] => [end, delayMillis]);
-  return [
-    chart("Messages over time", "msgs/s", "received", rates),
-    ...(delays.length === 0 ? [] : [chart("One-way latency over time", "ms", "maximum", delays)]),
-  ];
-}
-
-function percent(share: number | null): string {
-  return share === null ? "–" : `${grouped(100 * share)}%`;
 }

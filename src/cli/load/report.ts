@@ -16,11 +16,28 @@ export interface LoadReport {
   /** In the order in which they ran. A test at a fixed rate has one step. */
   readonly steps: readonly LoadStep[];
   readonly sweep: SweepResult | null;
+  readonly verdict: LoadVerdict;
   /** Whether a signal or the time limit of a sweep cut a step short, or the probes before it. */
   readonly interrupted: boolean;
   /** Why the test failed; empty if it passed. */
   readonly problems: readonly string[];
 }
+
+export interface LoadVerdict {
+  /**
+   * "passed" means that the fixed rate held, or that a sweep reached --max-rate. "deployment" means that
+   * there is evidence that the deployment is the limit. "faults" means that messages were lost, duplicated or
+   * reordered at the fixed rate, or at the first rate of a sweep.
+   */
+  readonly result: "passed" | "deployment" | "faults" | "inconclusive";
+  /** "unconfirmed" means that only one attempt had evidence, and "unfinished" that the test ended early. */
+  readonly reason: StepFinding | "unconfirmed" | "unfinished" | null;
+  /** The index of the step that shows the reason. */
+  readonly stepIndex: number | null;
+}
+
+/** What held a step back. Only "queue" and "loss" are evidence against the deployment. */
+export type StepFinding = "queue" | "loss" | "no-queue" | "outage" | NonNullable<LoadStep["limitedBy"]>;
 
 /** The server to which one end of the test connected first. */
 export interface LoadedServer {
@@ -52,8 +69,8 @@ export interface SweepResult {
   readonly budgetMillis: number;
   /** The highest rate that held, in messages per second; null if none did. */
   readonly highestRate: number | null;
-  /** "generator" means that the deployment's limit was not found, for either of the generator's reasons in
-   *  `LoadStep.limitedBy`. "interrupt" is a signal, or an error that is listed in the report's problems. */
+  /** How the lowest rate that did not hold failed, or what else ended the search. "generator" stands for any
+   *  value of `LoadStep.limitedBy`. "interrupt" is a signal, or an error that is listed in `problems`. */
   readonly endedBy: "latency" | "loss" | "rate" | "generator" | "max-rate" | "max-duration" | "interrupt";
 }
 
@@ -69,6 +86,8 @@ export interface LoadStep {
   readonly messages: Counts;
   /** The counts of responses, with the round-trip time. `sent` is the number of requests. */
   readonly responses: Counts;
+  /** The least time for which a queue delayed the messages, or the responses, of the step's second half. */
+  readonly queueMillis: number;
   /** Whether the step ran to its end without a failure. */
   readonly held: boolean;
   /** The gravest failure. "loss" includes duplicated and reordered messages. */
@@ -76,10 +95,11 @@ export interface LoadStep {
   /** Whether the step was cut short. Its counts then leave out the messages that were in flight. */
   readonly interrupted: boolean;
   /**
-   * The bottleneck, if the budget or the rate was missed or no rate was set; otherwise null. "generator"
-   * means that a process of the generator saturated its core, and "machine" that it was not run on time.
+   * The generator's own limit, if that explains why the budget or the rate was missed, or set the maximum
+   * throughput. "generator" means that a process saturated its core, "window" that it could not keep enough
+   * messages in flight for the path's latency, and "machine" that it was not run on time.
    */
-  readonly limitedBy: "deployment" | "generator" | "machine" | null;
+  readonly limitedBy: "generator" | "window" | "machine" | null;
   readonly processCount: number;
   /** The CPU time of the generator's busiest process, as a share of one core. */
   readonly generatorCpu: number;

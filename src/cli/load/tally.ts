@@ -1,6 +1,7 @@
-// Counts the received, lost, duplicated and reordered messages of one sender, and records their delays.
+// Counts the received, lost, duplicated and reordered messages of one sender, with their delays and gaps.
 
 import { build, decodeFromCompressedBase64, encodeIntoCompressedBase64 } from "hdr-histogram-js";
+import type { Gap } from "./report.ts";
 
 /** Delays in milliseconds. */
 interface Percentiles {
@@ -46,9 +47,16 @@ export class Delays {
 export class Tally {
   sent = 0;
   received = 0;
+  /** In milliseconds from the start of the step, like all times here. */
+  lastArrival = 0;
+  #longestGap: Gap = { millis: 0, atSeconds: 0, isUnfinished: false };
   #duplicated = 0;
   #reordered = 0;
   #highest = -1;
+  #leastDelayMillis = Number.POSITIVE_INFINITY;
+  /** The number of the first message that was sent in the second half of the step. */
+  #firstLate = Number.POSITIVE_INFINITY;
+  #leastLateDelayMillis = Number.POSITIVE_INFINITY;
   /** A ring of bits, which are set for the sequence numbers that have arrived. */
   readonly #seen = new Uint8Array(REMEMBERED_COUNT / 8);
   readonly #delays = new Delays();
@@ -61,25 +69,55 @@ export class Tally {
     return this.sent - this.#highest - 1;
   }
 
+  /** The total time for which the received messages were in flight, had each been as fast as the fastest. */
+  get pathMillis(): number {
+    return this.received === 0 ? 0 : this.received * this.#leastDelayMillis;
+  }
+
+  /**
+   * The time for which even the fastest message of the second half was queued. As in CoDel, the minimum tells
+   * a standing queue from stalls, between which some messages pass at once. One message is too few to tell.
+   */
+  get queueMillis(): number {
+    return this.#highest > this.#firstLate ? this.#leastLateDelayMillis - this.#leastDelayMillis : 0;
+  }
+
   /** Counts a sent message and returns its sequence number. */
-  send(): number {
+  send(isInSecondHalf = false): number {
+    if (isInSecondHalf) this.#firstLate = Math.min(this.#firstLate, this.sent);
     this.#seen[byteOf(this.sent)]! &= ~bitOf(this.sent);
     return this.sent++;
   }
 
   /** Returns false for a duplicate, and for a number that was never sent or is no longer remembered. */
-  receive(number: number, delayMillis: number): boolean {
+  receive(number: number, delayMillis: number, at = 0): boolean {
     if (number >= this.sent || number < Math.max(0, this.sent - REMEMBERED_COUNT)) return false;
     if ((this.#seen[byteOf(number)]! & bitOf(number)) !== 0) {
       this.#duplicated++;
       return false;
     }
     this.#seen[byteOf(number)]! |= bitOf(number);
-    this.received++;
+    // The wait for the first arrival is the path's latency, and not a gap.
+    if (this.received++ > 0) this.#extendGap(at, false);
+    this.lastArrival = at;
     if (number < this.#highest) this.#reordered++;
     else this.#highest = number;
     this.#delays.record(delayMillis);
+    this.#leastDelayMillis = Math.min(this.#leastDelayMillis, delayMillis);
+    if (number >= this.#firstLate)
+      this.#leastLateDelayMillis = Math.min(this.#leastLateDelayMillis, delayMillis);
     return true;
+  }
+
+  /** If the last messages are missing, the time until `end` is a gap too. */
+  longestGap(end: number): Gap {
+    if (this.inFlight > 0) this.#extendGap(end, true);
+    return this.#longestGap;
+  }
+
+  #extendGap(until: number, isUnfinished: boolean): void {
+    const [millis, atSeconds] = [until - this.lastArrival, this.lastArrival / 1000];
+    if (millis > this.#longestGap.millis) this.#longestGap = { millis, atSeconds, isUnfinished };
   }
 
   /** If the test was interrupted, the messages in flight are left out, because they may yet arrive. */

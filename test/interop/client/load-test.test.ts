@@ -7,8 +7,10 @@ import { connect } from "@nats-io/transport-node";
 import manifest from "../../../package.json";
 import type { LoadReport } from "../../../src/cli/load/report.ts";
 import { Authority } from "../../lab/certificates.ts";
+import { LinkTap } from "../../lab/faults/link-tap.ts";
 import { ISTHMUS_COMMAND, type Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
+import { proxy } from "../../lab/network.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
@@ -78,7 +80,7 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     expect(readFileSync(page, "utf8")).not.toContain("<script");
   });
 
-  test("a sweep ends at the first loss, and at its time limit", async () => {
+  test("a sweep ends after it has repeated a loss, and at its time limit", async () => {
     const users = [{ user: "a", password: "b", permissions: { subscribe: { deny: "lossy.*.1" } } }];
     const server = await world.run("server", "2.15", { authorization: { users } });
     const sweep = `${endsAt(server)} --user a --password b --sweep --rate 10 --duration 1 --p99 30s --json`;
@@ -88,10 +90,42 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     ]);
     expect(lossy.report()).toMatchObject({
       sweep: { highestRate: null, endedBy: "loss" },
-      steps: [{ held: false }],
+      steps: [{ held: false }, { held: false }],
+      verdict: { result: "faults" },
     });
     expect(lossy.code).toBe(1);
     expect(brief.report().sweep!.endedBy).toBe("max-duration");
+  });
+
+  test("a link that is too slow for the rate builds up a queue, and the step is repeated", async () => {
+    const server = await world.run("server", "2.15", {});
+    // The link carries 5 of these messages per second, so a pause of up to 3 s is not an outage.
+    const link = proxy(0, 5000);
+    const ends = `--from 127.0.0.1:${link.across(server.ports.client).port} --to ${server.clientUrl}`;
+    const sweep = "--sweep --rate 15 --size 1000 --requests 0 --duration 2 --p99 1s --json";
+    const { report } = await start(`${ends} ${sweep}`).ended.finally(() => link.close());
+    expect(report().verdict).toMatchObject({ result: "deployment", reason: "queue" });
+    expect(report().steps.length).toBeGreaterThan(1);
+  });
+
+  test("a link that is too slow only for the responses is the deployment's limit too", async () => {
+    const server = await world.run("server", "2.15", {});
+    const tap = new LinkTap(server.ports.client);
+    tap.throttle("forth", 5000);
+    const ends = `--from ${server.clientUrl} --to 127.0.0.1:${tap.port}`;
+    const load = "--rate 15 --size 1000 --requests 100 --duration 2 --json";
+    const { report } = await start(`${ends} ${load}`).ended.finally(() => tap.close());
+    expect(report().verdict).toMatchObject({ result: "deployment", reason: "queue" });
+  });
+
+  test("a window that is too small for a long path is not the deployment's limit", async () => {
+    const server = await world.run("server", "2.15", {});
+    const link = proxy(3000);
+    // 17 messages of this size fill the window, and the first arrives only when the step is over.
+    const ends = `--from 127.0.0.1:${link.across(server.ports.client).port} --to ${server.clientUrl}`;
+    const load = "--timeout 30 --rate 100 --size 1000000 --requests 0 --duration 1.5 --json";
+    const { report } = await start(`${ends} ${load}`).ended.finally(() => link.close());
+    expect(report().verdict).toMatchObject({ result: "inconclusive", reason: "window" });
   });
 
   test("it reports the CPU and memory of both kinds of server, and outlasts one that stops", async () => {

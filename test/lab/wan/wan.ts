@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Subprocess } from "bun";
+import { whyNotOnPath } from "../skip.ts";
 import { INNER_HOST, PREFIX } from "./packet.ts";
 import { type Conditions, SOUND } from "./uplink.ts";
 
@@ -26,8 +27,8 @@ export interface Site {
 
 /** Why this machine cannot have a `Wan`; undefined if it can. */
 export function whyNoWan(): string | undefined {
-  const missing = ["unshare", "nsenter", "mount", "ip"].find((tool) => Bun.which(tool) === null);
-  if (missing !== undefined) return `there is no \`${missing}\``;
+  const missing = whyNotOnPath("unshare", "nsenter", "mount", "ip");
+  if (missing !== undefined) return missing;
   const trial = Bun.spawnSync(["unshare", "--net", "--mount", "ip", "tuntap", "add", "mode", "tun"]);
   return trial.success ? undefined : "a network namespace with a TUN device needs root";
 }
