@@ -34,7 +34,7 @@ options
   --isthmus PATH    another source tree or executable; some suites compare several
   --env NAME=VALUE  for the processes of Isthmus, such as BUN_OPTIONS='--cpu-prof --cpu-prof-dir=/tmp/p'
 
-Some suites also take --rounds, --seconds, --system, --mix, --variant, --rate or --set: see
+Some suites also take --rounds, --seconds, --system, --mix, --variant, --rate, --set or --cpu-limit: see
 docs/develop/benchmarks.md. Ctrl-C prints what has been measured. The exit code is 1 if Isthmus lost,
 duplicated or changed a message, if a case failed, or if every suite was left out.`;
 
@@ -56,6 +56,7 @@ const OPTIONS = {
   seconds: TEXT,
   rate: TEXT,
   set: TEXT,
+  "cpu-limit": TEXT,
   help: FLAG,
 } as const;
 

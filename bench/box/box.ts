@@ -3,83 +3,130 @@
 import { whyNoCertificates } from "../../test/lab/certificates.ts";
 import { ifInterrupted } from "../lib/interruption.ts";
 import { progress } from "../lib/progress.ts";
-import { leaveOutIf, type Report, type SuiteOptions, selected } from "../lib/report.ts";
-import { isthmus, tunedNatsServer, withJitLog } from "../lib/systems.ts";
+import { type LeftOut, leaveOutIf, type Report, type SuiteOptions, selected } from "../lib/report.ts";
+import { isthmus, type System, tunedNatsServer, withJitLog } from "../lib/systems.ts";
 import { warmUpMillisOf } from "../lib/warm-up.ts";
-import { openWan } from "./deployment.ts";
-import { EDGE_MESSAGES, LOADS, type Load } from "./loads.ts";
+import { type Layout, openWan } from "./deployment.ts";
+import { coresOf, measureCapacity, measureOverload, whyNoCpuLimit } from "./limited.ts";
+import {
+  CROSSING_TRAFFIC,
+  EDGE_MESSAGES,
+  EDGE_REQUESTS,
+  FEED,
+  LOADS,
+  type Load,
+  TRAFFIC,
+  type Traffic,
+} from "./loads.ts";
 import { type BoxResult, reportOf } from "./results.ts";
-import { askAll, measure, type Side, startSide, warmUpInTurn } from "./rounds.ts";
-import { SWEEP_NAME, sweep } from "./sweep.ts";
+import { connectAll, measure, type Side, startSide, warmUpInTurn } from "./rounds.ts";
 
 /** For each load and system. A full suite then warms up further before each load. */
-const FIRST_WARM_UP_MILLIS = 2_000;
+const FIRST_WARM_UP_MILLIS = 1_800;
 
-const LAYOUTS = [
-  { layout: "One box", boxCount: 1 },
-  { layout: "Three boxes", boxCount: 3 },
-];
+const ONE_BOX: Layout = { name: "One box", role: "box", eastCount: 1 };
+const THREE_BOXES: Layout = { name: "Three boxes", role: "box", eastCount: 3 };
+const SIDECAR: Layout = { name: "A sidecar", role: "sidecar", eastCount: 1 };
+const TUNNEL: Layout = { name: "A tunnel", role: "tunnel", eastCount: 1 };
 
-/** A case without a load is the sweep. */
-interface Case {
-  readonly layout: string;
-  readonly boxCount: number;
+type Case = {
+  readonly layout: Layout;
   readonly name: string;
-  readonly load: Load | null;
-}
+  readonly load: Load;
+} & ({ readonly kind: "Load" } | { readonly kind: "Capacity" | "Overload"; readonly traffic: Traffic });
 
 export async function run(options: SuiteOptions): Promise<Report> {
   leaveOutIf(whyNoCertificates());
-  const cases = (options.quick ? LAYOUTS.slice(0, 1) : LAYOUTS).flatMap((each) =>
-    [...LOADS, null].map((load) => ({ ...each, load, name: `${each.layout}: ${load?.name ?? SWEEP_NAME}` })),
-  );
+  const [systems, cores] = [systemsOf(options), coresOf(options)];
+  const cases = selected(casesOf(options), options.only);
+  const limited = cases.filter(({ kind }) => kind !== "Load");
+  const why = limited.length === 0 ? undefined : whyNoCpuLimit(cores);
+  const leftOut: LeftOut[] = why === undefined ? [] : limited.map(({ name }) => ({ what: name, why }));
+  const possible = cases.filter(({ kind }) => kind === "Load" || why === undefined);
+
   const [results, failures]: [BoxResult[], string[]] = [[], []];
-  const report = (): Report => reportOf(results, failures, options);
+  const report = (): Report => ({ ...reportOf(results, failures, options), leftOut });
   ifInterrupted(report);
-  for (const [layout, chosen] of Map.groupBy(selected(cases, options.only), (each) => each.layout)) {
-    await runLayout(chosen, options, results, failures).catch((error: Error) => {
-      failures.push(`${layout}: ${error.message}`);
+  for (const [layout, chosen] of Map.groupBy(possible, (each) => each.layout)) {
+    // A nats-server cannot take a tunnel's place.
+    const able = systems.filter(({ isNats }) => !isNats || layout.role !== "tunnel");
+    await runLayout(chosen, able, options, results, failures).catch((error: Error) => {
+      failures.push(`${layout.name}: ${error.message}`);
     });
   }
   return report();
 }
 
+/** An overload takes minutes, so it runs only if `--only` asks for it. */
+function casesOf({ quick, only }: SuiteOptions): Case[] {
+  const loads = (layout: Layout): Case[] =>
+    LOADS.map((load) => ({ layout, kind: "Load", load, name: `${layout.name}: ${load.name}` }));
+  const limited = (kind: "Capacity" | "Overload", all: readonly Traffic[], layout = ONE_BOX): Case[] =>
+    all.map((traffic) => {
+      const name = `${kind} of a ${layout.role}: ${traffic.name}`;
+      return { layout, kind, traffic, load: traffic.load, name };
+    });
+  if (only.startsWith("Overload"))
+    return [
+      ...limited("Overload", TRAFFIC),
+      ...[SIDECAR, TUNNEL].flatMap((layout) => limited("Overload", CROSSING_TRAFFIC, layout)),
+    ];
+  if (quick) return [...loads(ONE_BOX), ...limited("Capacity", [EDGE_MESSAGES])];
+  return [
+    ...loads(ONE_BOX),
+    ...limited("Capacity", [FEED, EDGE_MESSAGES, EDGE_REQUESTS]),
+    ...loads(THREE_BOXES),
+  ];
+}
+
+function systemsOf(options: SuiteOptions): System[] {
+  const names = (options.system ?? "nats,isthmus").split(",");
+  if (names.some((name) => name !== "nats" && name !== "isthmus"))
+    throw new Error(`--system: expected isthmus or nats, got "${options.system}"`);
+  const paths = options.isthmus.length === 0 ? [undefined] : options.isthmus;
+  const ours = names.includes("isthmus") ? paths.map((path) => isthmus(path, options.env)) : [];
+  return [
+    ...(names.includes("nats") ? [tunedNatsServer()] : []),
+    ...(options.quick ? ours : ours.map(withJitLog)),
+  ];
+}
+
 /** Adds to `results` and `failures` after each case, so that an interrupted run can report them. */
 async function runLayout(
   cases: readonly Case[],
+  systems: readonly System[],
   options: SuiteOptions,
   results: BoxResult[],
   failures: string[],
 ) {
-  const { layout, boxCount } = cases[0]!;
-  const paths = options.isthmus.length === 0 ? [undefined] : options.isthmus;
-  const ours = paths.map((path) => isthmus(path, options.env));
-  progress(`box: ${layout}: starting the servers`);
+  const { layout } = cases[0]!;
+  progress(`box: ${layout.name}: starting the servers`);
   await using stack = new AsyncDisposableStack();
   const network = stack.adopt(await openWan(), (opened) => opened.close());
   const sides: Side[] = [];
-  for (const system of [tunedNatsServer(), ...(options.quick ? ours : ours.map(withJitLog))])
-    sides.push(await startSide(stack, network, system, boxCount));
-  await askAll(sides, ({ entries }) => ({ entries }));
+  for (const system of systems) sides.push(await startSide(stack, network, system, layout));
+  await connectAll(sides);
 
-  progress(`box: ${layout}: warming up`);
-  const loads = new Set(cases.map(({ load }) => load ?? EDGE_MESSAGES));
+  progress(`box: ${layout.name}: warming up`);
+  const loads = new Set(cases.map(({ load }) => load));
   const failed = await warmUpInTurn(
     sides,
     [...loads],
     Math.min(FIRST_WARM_UP_MILLIS, warmUpMillisOf(options)),
   );
 
-  const result: BoxResult = { layout, network: network.kind, loads: [], sweeps: [] };
+  const result: BoxResult = { layout, network: network.kind, loads: [], capacities: [], overloads: [] };
   results.push(result);
-  for (const { name, load } of cases) {
-    progress(`box: ${name}`);
+  for (const each of cases) {
+    progress(`box: ${each.name}`);
     try {
-      if (load === null) for (const side of sides) result.sweeps.push(await sweep(side, network, options));
-      else if (failed.has(load)) throw failed.get(load);
-      else result.loads.push(await measure(sides, load, options));
+      if (failed.has(each.load)) throw failed.get(each.load);
+      if (each.kind === "Load") result.loads.push(await measure(sides, each.load, options));
+      else if (each.kind === "Capacity")
+        result.capacities.push(await measureCapacity(sides, each.traffic, options));
+      else result.overloads.push(await measureOverload(sides, each.traffic, options));
     } catch (error) {
-      failures.push(`${name}: ${(error as Error).message}`);
+      failures.push(`${each.name}: ${(error as Error).message}`);
     }
   }
 }

@@ -27,6 +27,12 @@ export class Ledger {
   #nextId = 0;
   #lastMillis = 0;
   #faults = { lost: 0, duplicated: 0, changed: 0 };
+  /** The arrivals whose latency was measured, since the start of the process. */
+  arrivalCount = 0;
+
+  get underWayCount(): number {
+    return this.#underWay.size;
+  }
 
   /** Returns the number of a new message. `dueMillis` is its planned time, as of `performance.now()`. */
   expect(dueMillis: number, receivers: number): number {
@@ -49,20 +55,33 @@ export class Ledger {
       if (isIntact) this.#faults.duplicated++;
       return;
     }
-    if (isTimed) record(this.#latency, 1e6 * (this.#lastMillis - message.dueMillis), 1);
+    if (isTimed) {
+      record(this.#latency, 1e6 * (this.#lastMillis - message.dueMillis), 1);
+      this.arrivalCount++;
+    }
     message.receivers &= ~receiver;
     if (message.receivers === 0) this.#underWay.delete(id);
   }
 
+  resetLatency(): void {
+    this.#latency.reset();
+  }
+
+  /** Waits for all messages, and forgets the lost ones. `lastMillis` is the time of the last arrival. */
+  async drain(): Promise<{ readonly lostCount: number; readonly lastMillis: number }> {
+    const from = performance.now();
+    while (this.#underWay.size > 0 && performance.now() - Math.max(from, this.#lastMillis) < PATIENCE_MILLIS)
+      await Bun.sleep(5);
+    const lostCount = this.#underWay.size;
+    this.#underWay.clear();
+    return { lostCount, lastMillis: this.#lastMillis };
+  }
+
   /** Waits for all messages, and returns the latencies since the last call. Throws after a fault. */
   async settle(): Promise<Packed> {
-    this.#lastMillis = performance.now();
-    while (this.#underWay.size > 0 && performance.now() - this.#lastMillis < PATIENCE_MILLIS)
-      await Bun.sleep(5);
-    this.#faults.lost = this.#underWay.size;
+    this.#faults.lost = (await this.drain()).lostCount;
     const faults = Object.entries(this.#faults).filter(([, count]) => count > 0);
     const latency = packed(this.#latency);
-    this.#underWay.clear();
     this.#latency.reset();
     this.#faults = { lost: 0, duplicated: 0, changed: 0 };
     if (faults.length === 0) return latency;

@@ -4,10 +4,6 @@ import { answer } from "../lib/worker.ts";
 import { Applications } from "./applications.ts";
 import type { Order } from "./loads.ts";
 
-let applications: Applications;
+const applications = new Applications();
 
-answer<Order>(async (order) => {
-  if ("load" in order) return await applications.round(order.load, order.millis);
-  applications = new Applications(order.entries);
-  return await applications.connect();
-});
+answer<Order>(([name, argument]) => applications[name](argument as never));

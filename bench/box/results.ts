@@ -1,138 +1,257 @@
-// The report of the suite `box`: the short answer, the full tables and the plots.
+// The report of the suite `box`: the short answer and the full tables.
 
-import { cpus } from "node:os";
 import { figureText } from "../../src/cli/load/chart.ts";
 import { grouped } from "../../src/monitoring/api/format.ts";
 import type { Network } from "../../test/lab/network.ts";
 import { type Ratio, ratioOf, spreadText } from "../lib/ratios.ts";
 import type { AnsweredQuestion, Report, SuiteOptions } from "../lib/report.ts";
 import { pairedRatio, spread } from "../lib/stats.ts";
-import { TITLES } from "../lib/systems.ts";
 import { tableFor } from "../lib/table.ts";
 import { unsettledOf } from "../lib/warm-up.ts";
-import { ROUND_TRIP_MILLIS } from "./deployment.ts";
+import { type Layout, ROUND_TRIP_MILLIS } from "./deployment.ts";
+import {
+  type Capacity,
+  type LimitedResult,
+  type Overload,
+  type OverloadResult,
+  PERIOD_MILLIS,
+  peakOf,
+  RECOVERY_MILLIS_MAX,
+} from "./limited.ts";
 import { CLIENT_COUNT, EDGE_COUNT, PAYLOAD_BYTES } from "./loads.ts";
-import type { LoadResult } from "./rounds.ts";
-import { SWEEP_NAME, type Sweep } from "./sweep.ts";
+import type { Delay, LoadResult } from "./rounds.ts";
 
-/** nats-server is the first system in each list. The answer and the plots compare it with the second. */
+/** If nats-server has run, it is the first system in each list. The answer compares it with the second. */
 export interface BoxResult {
-  readonly layout: string;
+  readonly layout: Layout;
   readonly network: Network["kind"];
   readonly loads: LoadResult[];
-  readonly sweeps: Sweep[];
+  readonly capacities: LimitedResult[];
+  readonly overloads: OverloadResult[];
 }
 
-const HEAD = ["load", "server", "µs of CPU each", "nats-server ÷ this", "p99 in ms", "MiB", "busiest box"];
-const LEGEND = `CPU time is the median [and range] of the rounds, for each message, request or login.
-It includes all boxes, as does the resident memory. The last column is the busiest box's share.`;
+/** The first two columns of each table are text, and the others are figures. */
+type Table = (head: readonly string[], rows: readonly string[][]) => string;
 
-const ENDINGS: Record<Sweep["endedBy"], string> = {
-  latency: "the latency exceeded the budget",
-  loss: "messages were lost",
-  rate: "the rate was not reached",
-  generator: "the load generator or the machine could not keep up",
-  "max-rate": "it reached its highest rate",
-  "max-duration": "it ran out of time",
-  interrupt: "it was interrupted",
-};
+/** If a box uses less of its limit, something else has limited its rate. */
+const SATURATED_SHARE = 0.9;
+/** A box that delivers this share of the offered rate is not overloaded. */
+const KEPT_UP_SHARE = 0.95;
+
+const DELAY = "median/p99 in ms";
+const LOADS_LEGEND = `CPU time is the median [and range] of the rounds, for each message, request or login.
+It includes all boxes, as does the resident memory. The last column is the busiest box's share.`;
+const UNSATURATED = "* The server did not use up its limit, so this rate is only a lower bound.";
+const KEPT_UP =
+  "† The server kept up with the offered rate, so this round was no overload. Try a higher --rate.";
 
 export function reportOf(results: readonly BoxResult[], failures: string[], options: SuiteOptions): Report {
   if (results.length === 0) return { text: "", figures: null, failures };
-  const table = tableFor(options.markdown);
-  const parts = results.flatMap(({ layout, loads, sweeps }) => [
-    `${options.markdown ? "### " : ""}${layout}`,
-    table(HEAD, loads.flatMap(loadRows), ["left", "left", ...Array(5).fill("right")]),
-    ...(sweeps.length === 0
-      ? []
-      : [[`${SWEEP_NAME}:`, ...sweeps.map((one) => `- ${sweepText(one)}`)].join("\n")]),
+  const table: Table = (head, rows) =>
+    tableFor(options.markdown)(
+      head,
+      rows,
+      head.map((_, at) => (at < 2 ? "left" : "right")),
+    );
+  const section = (title: string, parts: readonly string[]): string[] =>
+    parts.length === 0 ? [] : [`${options.markdown ? "### " : ""}${title}`, ...parts];
+  const parts = results.flatMap(({ layout, loads, capacities, overloads }) => [
+    ...section(layout.name, loadsText(loads, table)),
+    ...section("Capacity", capacityText(capacities, table)),
+    ...overloads.flatMap((each) =>
+      section(`Overload of a ${layout.role}: ${each.traffic.name}`, overloadText(each, table)),
+    ),
   ]);
   const answer = answerOf(results[0]!);
   return {
-    text: [answer.setup, ...parts, [LEGEND, ...caveats(results[0]!)].join("\n")].join("\n\n"),
+    text: [answer.setup, ...parts, ...caveats(results[0]!)].join("\n\n"),
     figures: results,
     answer,
-    series: results.flatMap(seriesOf),
-    unsettled: results.flatMap(({ layout, loads }) =>
-      loads.flatMap(({ load, warmUp }) => unsettledOf(`${layout}: ${load.name}`, warmUp)),
-    ),
+    unsettled: results.flatMap(({ layout, loads, capacities, overloads }) => [
+      ...loads.flatMap(({ load, warmUp }) => unsettledOf(`${layout.name}: ${load.name}`, warmUp)),
+      ...capacities.flatMap(({ traffic, warmUp }) =>
+        unsettledOf(`Capacity of a box: ${traffic.name}`, warmUp),
+      ),
+      ...overloads.flatMap(({ traffic, warmUp }) =>
+        unsettledOf(`Overload of a ${layout.role}: ${traffic.name}`, warmUp),
+      ),
+    ]),
     failures,
   };
 }
 
 function answerOf(result: BoxResult): AnsweredQuestion {
-  const { layout, loads, sweeps } = result;
-  const rows = loads.map(cpuRow);
-  const last = loads.at(-1)?.figures;
-  if (last !== undefined)
+  const loads = result.loads.filter(({ figures }) => isCompared(figures, 1));
+  const capacities = result.capacities.filter((each) => isCompared(each.capacities, 1));
+  const rows = loads.flatMap(loadRatios);
+  const [nats, ours] = loads.at(-1)?.figures ?? [];
+  if (nats !== undefined && ours !== undefined)
     rows.push(
-      ratioOf(
-        "Memory after these loads and the warm-up",
-        "MiB",
-        "lower",
-        last[0]!.memoryMib,
-        last[1]!.memoryMib,
-      ),
+      ratioOf("Memory after these loads and the warm-up", "MiB", "lower", nats.memoryMib, ours.memoryMib),
     );
-  if (sweeps.length > 1) rows.push(sweepRow(sweeps[0]!, sweeps[1]!));
+  rows.push(...capacities.map(capacityRatio));
   const setup =
-    `${layout} between a remote region, ${EDGE_COUNT} edge servers and ${CLIENT_COUNT} clients, with TLS ` +
-    "on its connections and S2 compression to the edges. The region and the edges are each a round trip of " +
-    `${ROUND_TRIP_MILLIS} ms away, and messages are JSON of ${PAYLOAD_BYTES} bytes. The baseline is a ` +
-    "nats-server in the box's place, with GOMAXPROCS=1, which lowers its CPU time and gives it one " +
-    "core, like Isthmus.";
-  const notes = [...sweeps.slice(0, 2).map(sweepText), ...caveats(result)];
+    `${result.layout.name} between a remote region, ${EDGE_COUNT} edge servers and ${CLIENT_COUNT} clients, ` +
+    "with TLS on its connections and S2 compression to the edges. The region and the edges are each a " +
+    `round trip of ${ROUND_TRIP_MILLIS} ms away, and messages are JSON of ${PAYLOAD_BYTES} bytes. The ` +
+    "baseline is a nats-server in its place, with GOMAXPROCS=1, which lowers its CPU time and gives " +
+    "it one core, like Isthmus.";
+  const notes = [
+    "The brackets beside a figure give the median and the 99th percentile of the delay, including the WAN.",
+    ...(rows.some(({ isInconclusive }) => isInconclusive)
+      ? ["A rate is not compared if a box did not use up its CPU limit, because something else was slower."]
+      : []),
+    ...caveats(result),
+  ];
   return { question: "What does a box carry?", setup, rows, notes };
 }
 
-function cpuRow({ load, figures }: LoadResult): Ratio {
-  const [nats, ours] = [figures[0]!.cpuMicros, figures[1]!.cpuMicros];
-  const [name, ratios] = [`${load.name}: CPU time per ${load.unit}`, pairedRatio(nats, ours)];
-  const row = ratioOf(name, "µs", "lower", spread(nats).median, spread(ours).median);
+/** True if the system `at` exists and has a nats-server to be compared with. */
+function isCompared(systems: readonly { readonly isNats: boolean }[], at: number): boolean {
+  return systems[0]!.isNats && at > 0 && at < systems.length;
+}
+
+function loadRatios({ load, figures }: LoadResult): Ratio[] {
+  const [nats, ours] = [figures[0]!, figures[1]!];
+  const [name, ratios] = [
+    `${load.name}: CPU time per ${load.unit}`,
+    pairedRatio(nats.cpuMicros, ours.cpuMicros),
+  ];
+  const row = ratioOf(name, "µs", "lower", spread(nats.cpuMicros).median, spread(ours.cpuMicros).median);
+  const cpu = { ...row, ratio: ratios.median, ratios, beside: delaysOf(nats.delay, ours.delay) };
+  if (nats.localDelay === null || ours.localDelay === null) return [cpu];
+  const medians = [nats.localDelay.medianMillis, ours.localDelay.medianMillis] as const;
+  return [cpu, ratioOf("The median round trip of those local requests", "ms", "lower", ...medians)];
+}
+
+function capacityRatio({ traffic, cores, underWay, capacities }: LimitedResult): Ratio {
+  const [nats, ours] = [capacities[0]!, capacities[1]!];
+  const name = `${traffic.name}, with ${grouped(underWay)} under way: rate with ${percent(cores)} of a core`;
+  const row = {
+    ...ratioOf(name, "/s", "higher", peakOf(nats), peakOf(ours)),
+    beside: delaysOf(nats.delay, ours.delay),
+  };
+  if (![nats, ours].every(isSaturated)) return { ...row, ratio: null, isInconclusive: true };
+  const ratios = pairedRatio(ours.perSecond, nats.perSecond);
   return { ...row, ratio: ratios.median, ratios };
 }
 
-function loadRows({ load, figures }: LoadResult): string[][] {
-  return figures.map(({ system, cpuMicros, p99Millis, memoryMib, busiestShare }, at) => [
-    at === 0 ? load.name : "",
-    system,
-    spreadText(spread(cpuMicros)),
-    at === 0 ? "" : spreadText(pairedRatio(figures[0]!.cpuMicros, cpuMicros)),
-    figureText(p99Millis),
-    figureText(memoryMib),
-    `${Math.round(100 * busiestShare)}%`,
+function isSaturated({ usedShare, perSecond }: Capacity): boolean {
+  return usedShare >= SATURATED_SHARE && !perSecond.includes(0);
+}
+
+function loadsText(loads: readonly LoadResult[], table: Table): string[] {
+  if (loads.length === 0) return [];
+  const rows = loads.flatMap(({ load, figures }) => [
+    ...figures.map(({ system, cpuMicros, delay, memoryMib, busiestShare }, at) => [
+      at === 0 ? load.name : "",
+      system,
+      spreadText(spread(cpuMicros)),
+      isCompared(figures, at) ? spreadText(pairedRatio(figures[0]!.cpuMicros, cpuMicros)) : "",
+      delayText(delay),
+      figureText(memoryMib),
+      percent(busiestShare),
+    ]),
+    ...figures.flatMap(({ system, localDelay }, at) =>
+      localDelay === null
+        ? []
+        : [
+            [
+              at === 0 ? "The round trip of those local requests" : "",
+              system,
+              "",
+              "",
+              delayText(localDelay),
+              "",
+              "",
+            ],
+          ],
+    ),
   ]);
+  const head = ["load", "server", "µs of CPU each", "nats-server ÷ this", DELAY, "MiB", "busiest box"];
+  return [table(head, rows), LOADS_LEGEND];
 }
 
-/** Two rates have a ratio only if both sweeps found their limit, and a box's CPU was one of the limits. */
-function sweepRow(nats: Sweep, ours: Sweep): Ratio {
-  const row = ratioOf(SWEEP_NAME, "/s", "higher", nats.highestRate, ours.highestRate);
-  const foundLimits = [nats, ours].every(({ endedBy }) => endedBy === "latency" || endedBy === "rate");
-  return foundLimits && [nats, ours].some(isSaturated) ? row : { ...row, ratio: null, isInconclusive: true };
-}
-
-function isSaturated({ peakCores }: Sweep): boolean {
-  return peakCores.box >= 0.9;
-}
-
-function sweepText(sweep: Sweep): string {
-  const { system, highestRate, endedBy, peakCores } = sweep;
-  const held = highestRate === null ? "no rate" : `${grouped(highestRate)} messages per second`;
-  return (
-    `With ${system}, ${held} held, and the sweep ended because ${ENDINGS[endedBy]}. The machine used up to ` +
-    `${peakCores.machine.toFixed(1)} of its ${cpus().length} cores, and the box up to ` +
-    `${Math.round(100 * peakCores.box)}% of one${isSaturated(sweep) ? "" : ", so its CPU was not the limit"}.`
+function capacityText(results: readonly LimitedResult[], table: Table): string[] {
+  if (results.length === 0) return [];
+  const rows = results.flatMap(({ traffic, cores, underWay, capacities }) =>
+    capacities.map((each, at) => [
+      at === 0 ? `${traffic.name}, ${grouped(underWay)} under way` : "",
+      each.system,
+      spreadText(spread(each.perSecond)) + (isSaturated(each) ? "" : "*"),
+      isCompared(capacities, at) && [capacities[0]!, each].every(isSaturated)
+        ? spreadText(pairedRatio(each.perSecond, capacities[0]!.perSecond))
+        : "",
+      delayText(each.delay),
+      figureText(peakOf(each) / cores),
+      percent(each.usedShare),
+    ]),
   );
+  const head = ["load", "server", "per second", "this ÷ nats-server", DELAY, "per core", "limit used"];
+  const legend =
+    `The server may use ${percent(results[0]!.cores)} of a core in every ${PERIOD_MILLIS} ms.\n` +
+    "A rate is the median [and range] of the rounds. The rate per core is that median divided by the limit.";
+  const isMarked = results.some(({ capacities }) => !capacities.every(isSaturated));
+  return [table(head, rows), legend, ...(isMarked ? [UNSATURATED] : [])];
+}
+
+/** The capacity, whose median is the peak, then each round, and then the worst figure of each column. */
+function overloadText(result: OverloadResult, table: Table): string[] {
+  const { capacities, overloads, cores } = result;
+  const rows = capacities.flatMap((capacity, at) => {
+    const cellsOf = (own: readonly Overload[], baseline: readonly Overload[]): string[] => {
+      const over = (key: keyof Overload) => spread(own.map((round) => round[key]));
+      const [rate, natsRate] = [own, baseline].map((all) => Math.min(...all.map((each) => each.perSecond)));
+      return [
+        figureText(rate!) + (own.every(hasKeptUp) ? "†" : ""),
+        percent(rate! / peakOf(capacity)),
+        isCompared(capacities, at) ? figureText(rate! / natsRate!) : "",
+        percent(over("usedCores").min / cores),
+        `${figureText(100 * over("lostShare").max)}%`,
+        figureText(over("peakMib").max),
+        recoveryText(over("recoveryMillis").max),
+      ];
+    };
+    return [
+      ...overloads[at]!.map((each, round) => [
+        round === 0 ? capacity.system : "",
+        `${round + 1}`,
+        grouped(each.offeredPerSecond),
+        ...cellsOf([each], [overloads[0]![round]!]),
+      ]),
+      ["", "worst", "", ...cellsOf(overloads[at]!, overloads[0]!)],
+    ];
+  });
+  const head = ["server", "round", "offered/s", "delivered/s", "of its peak", "÷ nats-server", "limit used"];
+  return [
+    ...capacityText([result], table),
+    table([...head, "lost", "peak MiB", "recovery in s"], rows),
+    "A server's peak is its median rate in the first table. Its last row has the worst figure of each\n" +
+      "column, and compares its worst round with nats-server's worst round.",
+    ...(overloads.flat().some(hasKeptUp) ? [KEPT_UP] : []),
+  ];
+}
+
+function hasKeptUp({ perSecond, offeredPerSecond }: Overload): boolean {
+  return perSecond >= KEPT_UP_SHARE * offeredPerSecond;
+}
+
+function recoveryText(millis: number): string {
+  return millis > RECOVERY_MILLIS_MAX ? `over ${RECOVERY_MILLIS_MAX / 1_000}` : figureText(millis / 1_000);
+}
+
+function delaysOf(nats: Delay, isthmus: Delay) {
+  return { nats: `${delayText(nats)} ms`, isthmus: `${delayText(isthmus)} ms` };
+}
+
+function delayText({ medianMillis, p99Millis }: Delay): string {
+  return `${figureText(medianMillis)}/${figureText(p99Millis)}`;
+}
+
+function percent(share: number): string {
+  return `${Math.round(100 * share)}%`;
 }
 
 function caveats({ network }: BoxResult): string[] {
   return network === "proxy" ? ["Without root, a proxy adds the delay, so TCP itself does not see it."] : [];
-}
-
-function seriesOf({ layout, sweeps }: BoxResult) {
-  return sweeps.slice(0, 2).map(({ points }, at) => {
-    const system = at === 0 ? ("nats" as const) : ("isthmus" as const);
-    const name = `${layout}, p99 latency from an edge to the region: ${TITLES[system]}`;
-    return { name, system, unit: "ms", xUnit: "messages per second", points };
-  });
 }

@@ -19,6 +19,8 @@ export interface Ratio {
   readonly baseline?: "gateways";
   /** The figures count some of this many messages or calls, as in "50 of 98". */
   readonly outOf?: Both<number>;
+  /** A table shows this in brackets beside each figure. */
+  readonly beside?: Both<string>;
   /** Something other than the systems limited the figures, so they do not show which one is better. */
   readonly isInconclusive?: true;
 }

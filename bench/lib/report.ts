@@ -23,8 +23,7 @@ export interface SuiteOptions {
   readonly env: readonly string[];
   /** The limit of a warm-up in seconds. */
   readonly "warm-up"?: string;
-  // The rest is for the sidecar suite, as written on the command line. The tunnel suite reads `rounds`
-  // and `seconds`, and the throughput suite also `system`.
+  // The rest is for single suites, as written on the command line: see docs/develop/benchmarks.md.
   readonly mix?: string;
   readonly variant?: string;
   readonly system?: string;
@@ -32,6 +31,7 @@ export interface SuiteOptions {
   readonly seconds?: string;
   readonly rate?: string;
   readonly set?: string;
+  readonly "cpu-limit"?: string;
 }
 
 export interface Report<Figures = unknown> {

@@ -38,9 +38,13 @@ export function tablesOf(answer: AnsweredQuestion): string[][][] {
     ["Measurement", TITLES[baseline], TITLES.isthmus, "Verdict on Isthmus"],
     ...rows.map((row) => {
       const { text, range } = verdictOf(row);
-      return [row.name, valueText(row, "nats"), valueText(row, "isthmus"), `${text} ${range}`.trimEnd()];
+      return [row.name, cellText(row, "nats"), cellText(row, "isthmus"), `${text} ${range}`.trimEnd()];
     }),
   ]);
+}
+
+function cellText(row: Ratio, system: "nats" | "isthmus"): string {
+  return valueText(row, system) + (row.beside === undefined ? "" : ` (${row.beside[system]})`);
 }
 
 export function valueText(row: Ratio, system: "nats" | "isthmus"): string {

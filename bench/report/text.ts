@@ -77,16 +77,20 @@ function framed(report: WholeReport, parts: readonly string[]): string {
   return all.filter((part) => part !== "").join("\n\n");
 }
 
-/** Continues long names and verdicts on further rows, so that the table fits the line. */
+/** Continues long names and the brackets of other cells on further rows, so that the table fits the line. */
 function wrappedRows(head: readonly string[], rows: readonly string[][]): string[][] {
-  const widthOf = (column: number) => Math.max(...[head, ...rows].map((cells) => cells[column]!.length));
+  const broken = (cell: string): string => cell.replace(" (", "\n(");
+  const widthOf = (column: number) =>
+    Math.max(
+      ...[head, ...rows].flatMap((cells) => broken(cells[column]!).split("\n")).map(({ length }) => length),
+    );
   const nameColumns = LINE_COLUMNS - widthOf(1) - widthOf(2) - VERDICT_COLUMNS - 3 * GAP_COLUMNS;
   return rows.flatMap(([name, baseline, isthmus, verdict]) => {
     const columns = [
       wrapped(name!, nameColumns - GAP_COLUMNS).replaceAll("\n", "\n  "),
-      baseline!,
-      isthmus!,
-      verdict!.length > VERDICT_COLUMNS ? verdict!.replace(" (", "\n(") : verdict!,
+      broken(baseline!),
+      broken(isthmus!),
+      verdict!.length > VERDICT_COLUMNS ? broken(verdict!) : verdict!,
     ].map((cell) => cell.split("\n"));
     const length = Math.max(...columns.map((lines) => lines.length));
     return Array.from({ length }, (_, at) => columns.map((lines) => lines[at] ?? ""));

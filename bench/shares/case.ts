@@ -2,6 +2,7 @@
 
 import type { NatsConnection } from "@nats-io/transport-node";
 import type { ClusterSpec } from "../../test/lab/topology/description.ts";
+import { repeatDuring } from "../lib/calls.ts";
 import type { Ratio } from "../lib/ratios.ts";
 import type { SuiteOptions } from "../lib/report.ts";
 import { NATS_LINE, type System } from "../lib/systems.ts";
@@ -30,19 +31,10 @@ export function serverOf({ isNats, command }: System): Pick<ClusterSpec, "kind" 
 /** Sends a request every 100 ms until `load` settles, and returns the milliseconds that each one took. A
  *  request that fails counts as infinite. */
 export async function callDuring(load: Promise<unknown>, client: NatsConnection): Promise<number[]> {
-  const calls: Promise<number>[] = [];
-  const timer = setInterval(() => {
-    const sentAt = performance.now();
-    const response = client.request("service", "", { timeout: CALL_TIMEOUT_MILLIS });
-    calls.push(
-      response.then(
-        () => performance.now() - sentAt,
-        () => Number.POSITIVE_INFINITY,
-      ),
-    );
-  }, 100);
-  await load.finally(() => clearInterval(timer));
-  return await Promise.all(calls);
+  const request = () => client.request("service", "", { timeout: CALL_TIMEOUT_MILLIS });
+  const calls = await repeatDuring(load, 100, request);
+  await load;
+  return calls.map(({ millis }) => millis);
 }
 
 export function millisFigure(name: string, value: number): Figure {

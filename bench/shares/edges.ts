@@ -101,6 +101,7 @@ async function thinLink(system: System, options: SuiteOptions): Promise<Figure[]
     },
   });
   await reaches(hub!, edge!);
+  const logBytes = world.member("edge").log.length;
   await Promise.all([
     paced(FEED.perSecond, seconds, (at) => hub!.publish("feed", randomBytes(FEED.bytes, at))),
     paced(1, seconds, () => hub!.publish("alarms", String(performance.now()))),
@@ -108,7 +109,7 @@ async function thinLink(system: System, options: SuiteOptions): Promise<Figure[]
   const ageSeconds = (performance.now() - newestSentAt) / 1_000;
   await Bun.sleep(ALARM_MILLIS_MAX);
   const lateCount = seconds - delays.filter((millis) => millis <= ALARM_MILLIS_MAX).length;
-  const closeCount = world.member("edge").log.split("Leafnode connection closed").length - 1;
+  const closeCount = world.member("edge").log.slice(logBytes).split("Leafnode connection closed").length - 1;
   const name = `A feed overloads an edge's thin link for ${seconds} s`;
   return [
     { name: `${name}: the age of the last alarm`, unit: "s", better: "lower", value: ageSeconds },

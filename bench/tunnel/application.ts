@@ -5,6 +5,7 @@ import { AckPolicy, jetstreamManager } from "@nats-io/jetstream";
 import { figureText } from "../../src/cli/load/chart.ts";
 import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { reaches } from "../../test/lab/traffic/messages.ts";
+import { type Call, repeatDuring } from "../lib/calls.ts";
 import type { Both } from "../lib/report.ts";
 import { both } from "../lib/systems.ts";
 import { none, type Row } from "./case.ts";
@@ -46,7 +47,7 @@ export async function application(cluster: SuperCluster, account: string): Promi
     "new consumers": (number) =>
       manager.consumers.add("PAYMENTS", { durable_name: `worker${number}`, ack_policy: AckPolicy.Explicit }),
   };
-  return (kind, load) => repeated(calls[kind], EVERY_MILLIS[kind], load);
+  return async (kind, load) => summaryOf(await repeatDuring(load, EVERY_MILLIS[kind], calls[kind]));
 }
 
 /** The rows for the calls that failed and for the 99th percentile of their response times. */
@@ -68,32 +69,14 @@ export function failedText({ failed, count }: Calls): string {
   return `${failed} of ${count}`;
 }
 
-async function repeated(
-  call: (number: number) => Promise<unknown>,
-  everyMillis: number,
-  load: Promise<unknown>,
-): Promise<Calls> {
-  const calls: Promise<number | null>[] = [];
-  const [begunAt, seconds] = [performance.now(), [] as number[]];
-  const timer = setInterval(() => {
-    const sentAt = performance.now();
-    seconds.push((sentAt - begunAt) / 1e3);
-    calls.push(
-      call(calls.length).then(
-        () => performance.now() - sentAt,
-        () => null,
-      ),
-    );
-  }, everyMillis);
-  await Promise.allSettled([load]);
-  clearInterval(timer);
-  const results = await Promise.all(calls);
-  const millis = results.map((each) => each ?? TIMEOUT_MILLIS).sort((a, b) => a - b);
+function summaryOf(calls: readonly Call[]): Calls {
+  const millisOf = ({ millis }: Call): number => (Number.isFinite(millis) ? millis : TIMEOUT_MILLIS);
+  const sorted = calls.map(millisOf).sort((a, b) => a - b);
   return {
-    times: results.map((each, at) => [seconds[at]!, (each ?? TIMEOUT_MILLIS) / 1e3]),
-    count: results.length,
-    failed: results.filter((each) => each === null).length,
-    medianMillis: millis[millis.length >> 1]!,
-    p99Millis: millis[Math.ceil(millis.length * 0.99) - 1]!,
+    times: calls.map((call) => [call.sentAt / 1e3, millisOf(call) / 1e3]),
+    count: calls.length,
+    failed: calls.filter(({ millis }) => !Number.isFinite(millis)).length,
+    medianMillis: sorted[sorted.length >> 1]!,
+    p99Millis: sorted[Math.ceil(sorted.length * 0.99) - 1]!,
   };
 }

@@ -208,6 +208,12 @@ test.each<[string, string, string, Ratio]>([
   ["worse", "0 of 98", "3 of 1,098", { ...rowOf(0, 3), ...OUT_OF }],
   ["the same", "0 of 98", "0 of 1,098", { ...rowOf(0, 0), ...OUT_OF }],
   ["not compared", "20.0 µs", "10.0 µs", { ...rowOf(20, 10), ratio: null, isInconclusive: true } as const],
+  [
+    "2.0× better",
+    "20.0 µs (4 ms)",
+    "10.0 µs (5 ms)",
+    { ...rowOf(20, 10), beside: { nats: "4 ms", isthmus: "5 ms" } },
+  ],
   ["not compared", "–", "10.0 µs", rowOf(null, 10)],
 ])("a row says %p for %p against %p", (verdict, baseline, isthmus, row) => {
   expect(tablesOf(answerOf(row))[0]![1]).toEqual([row.name, baseline, isthmus, verdict]);

@@ -12,35 +12,32 @@ import { REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 import { World } from "../../lab/topology/world.ts";
 import { rejectionOf } from "../../lab/wait.ts";
 
-/** Isthmus with a mapping that drops a tenth of the messages that the edges publish. */
+/** Isthmus with a mapping that drops half of the requests between local clients. */
 const LOSSY_ISTHMUS = `#!/bin/sh
-mapping='"mappings": { "orders.new": [{ "destination": "orders.new", "weight": "90%" }] },'
+mapping='"mappings": { "local": [{ "destination": "local", "weight": "50%" }] },'
 [ "$1" = -c ] && sed -i "s/\\"SHOP\\": {/& $mapping/" "$2"
 exec ${ISTHMUS_COMMAND.join(" ")} "$@"
 `;
 
 testUnless(
   whyMissing("2.15") ?? whyNoCertificates(),
-  "a box that loses messages fails that load, and every other load has a ratio",
+  "a box that loses messages fails that load, and the later loads have a ratio",
   async () => {
     await using world = new World();
     const lossy = join(world.dir, "lossy");
     writeFileSync(lossy, LOSSY_ISTHMUS, { mode: 0o755 });
     const options = ["--quick", "--json", "--warm-up", "0.1", "--rounds", "1", "--seconds", "0.1"];
-    const command = [process.execPath, "bench/main.ts", "box", ...options, "--isthmus", lossy];
+    const cases = ["box", "--only", "0 requests per second"];
+    const command = [process.execPath, "bench/main.ts", ...cases, ...options, "--isthmus", lossy];
     const child = Bun.spawn(command, { cwd: REPO_ROOT, stderr: "ignore" });
     const report = (await child.stdout.json()) as WholeReport;
 
     expect(failuresOf(report)).toEqual([
-      expect.stringMatching(
-        /Edges send 5,000 messages per second: with Isthmus .*, messages were lost \(\d+\)$/,
-      ),
+      expect.stringMatching(/between local clients: with Isthmus .*, messages were lost \(\d+\)$/),
     ]);
     expect(await child.exited).toBe(1);
     const cpuRows = report.suites[0]!.answer!.rows.filter(({ name }) => name.includes("CPU"));
-    expect(cpuRows.map(({ ratio }) => ratio! > 0)).toEqual(Array(8).fill(true));
-    const lines = report.suites[0]!.series!.filter(({ points }) => points.length > 0);
-    expect(lines.map(({ name }) => name.split(": ")[1])).toEqual(["nats-server", "Isthmus"]);
+    expect(cpuRows.map(({ ratio }) => ratio! > 0)).toEqual(Array(3).fill(true));
   },
   180_000,
 );

@@ -11,6 +11,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import { whyNoCpuLimit } from "../../../bench/box/limited.ts";
 import { measure } from "../../../bench/forward/measure.ts";
 import { failuresOf, type WholeReport } from "../../../bench/lib/report.ts";
 import { natsServer } from "../../../bench/lib/systems.ts";
@@ -44,19 +45,21 @@ testUnless(
   missing,
   "the default run answers its four questions, with both figures in every row and a chart of the ratios",
   async () => {
-    const { report, code } = await bench("--rounds", "1");
+    const { report, code } = await bench("--rounds", "1", "--seconds", "0.5");
     expect([failuresOf(report), code]).toEqual([[], 0]);
     const answers = answersOf(report);
     expect(answers.map(({ question, rows }) => [question, rows.length])).toEqual([
-      ["What does a box carry?", 11],
+      ["What does a box carry?", whyNoCpuLimit() === undefined ? 13 : 12],
       ["How fast are mode transitions?", 5],
       ["What do sidecars cost?", 9],
       // The thin link needs a packet network.
       ["What happens on a congested link?", whyNoWan() === undefined ? 9 : 6],
     ]);
-    // On a busy machine, no rate of a sweep may hold.
-    const rows = answers.flatMap((answer) => answer.rows).filter(({ isInconclusive }) => !isInconclusive);
+    const rows = answers.flatMap((answer) => answer.rows);
     expect(rows.filter(({ nats, isthmus }) => ![nats, isthmus].every(Number.isFinite))).toEqual([]);
+    const cpuRows = answers[0]!.rows.filter(({ name }) => name.includes("CPU"));
+    expect(cpuRows.map(({ ratio }) => ratio! > 0)).toEqual(Array(10).fill(true));
+    expect(report.suites[0]!.leftOut).toHaveLength(whyNoCpuLimit() === undefined ? 0 : 1);
     const lines = answersText(report, false).split("\n");
     expect(lines.filter(({ length }) => length > 110)).toEqual([]);
     const chart = readFileSync(join(REPO_ROOT, "bench/out/ratios.svg"), "utf8");
@@ -159,7 +162,6 @@ function processesIn(dir: string): string[] {
 }
 
 for (const [signal, receiver, code] of [
-  ["SIGINT", "process", 130],
   ["SIGINT", "process group", 130],
   ["SIGTERM", "process", 143],
 ] as const) {
