@@ -4,6 +4,7 @@
 //   bun run mutations soak [number…]        those of soak.ts
 
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
+import { type Job, runJob } from "../runner/job.ts";
 import { inCopy, mutate } from "./copy.ts";
 import { MUTATIONS, type Mutation, placesOf } from "./mutations.ts";
 import { SOAK_MUTATIONS, type SoakMutation } from "./soak.ts";
@@ -12,6 +13,13 @@ import { SOAK_MUTATIONS, type SoakMutation } from "./soak.ts";
 const SEARCH_SECONDS = 60;
 /** The search for hostile input ends at its first finding, or after this time. */
 const HOSTILE_MINUTES = 10;
+
+/** Runs Bun as a job, so that neither a failure nor an interruption leaves a server running. */
+async function bun(cwd: string, args: readonly string[], timeoutMillis = 30 * 60_000) {
+  const job: Job = { title: "bun", command: [process.execPath, ...args], cwd, env: {}, kind: "check" };
+  const { output, failures } = await runJob(job, { env: {}, maySkip: true, timeoutMillis });
+  return { output, success: failures.length === 0 };
+}
 
 /** The verdict of `attempt` begins with "found" if the mutation was found. */
 async function countMissed<M extends Mutation>(
@@ -35,40 +43,36 @@ async function countMissed<M extends Mutation>(
 async function search(copy: string, mutation: Mutation, seconds: number): Promise<string> {
   await mutate(copy, mutation);
   const only = mutation.scenario === undefined ? [] : [mutation.scenario];
-  const command = [process.execPath, "test/simulation/search.ts", `${seconds}`, "1", ...only];
-  const { stdout, stderr } = Bun.spawnSync(command, { cwd: copy, timeout: seconds * 2_000 });
-  return `${stdout}${stderr}`.trim();
+  const args = ["test/simulation/search.ts", `${seconds}`, "1", ...only];
+  return (await bun(copy, args, seconds * 2_000)).output.trim();
 }
 
 /** The seed must pass without the mutation, or its failure would prove nothing. */
 async function searchHostile(copy: string, mutation: Mutation): Promise<string> {
   await mutate(copy, mutation);
   const run = (cwd: string, ...args: string[]) =>
-    Bun.spawnSync([process.execPath, "test/simulation/region/main.ts", "hostile", ...args], { cwd });
-  const output = `${run(copy, "--minutes", `${HOSTILE_MINUTES}`, "--bail").stdout}`;
+    bun(cwd, ["test/simulation/region/main.ts", "hostile", "--bail", ...args]);
+  const { output } = await run(copy, "--minutes", `${HOSTILE_MINUTES}`);
   const [, seed, seconds, violation] = /^seed (\d+) fails after (\d+) s.*\n *(.*)/m.exec(output) ?? [];
   if (seed === undefined) return `missed:\n${output}`;
-  if (!run(REPO_ROOT, "1", seed, "--bail").success) return `seed ${seed} also fails without it: ${violation}`;
+  if (!(await run(REPO_ROOT, "1", seed)).success) return `seed ${seed} also fails without it: ${violation}`;
   return `found by seed ${seed} after ${seconds} s: ${violation}`;
 }
 
 /** The tests must pass without the mutation, or their failure would prove nothing. */
 async function runTests(copy: string, mutation: Mutation, file: string, names: string): Promise<string> {
-  // With --bail, a failure ends the process before the tests have stopped their servers.
-  const flags = ["--only-failures", "--bail", "--no-orphans", "--path-ignore-patterns=", "-t", names];
-  const run = () => Bun.spawnSync([process.execPath, "test", ...flags, file], { cwd: copy });
-  const { success, stderr } = run();
-  if (!success || /^ *0 pass$/m.test(`${stderr}`)) return `its tests don't pass without it:\n${stderr}`;
+  const run = () =>
+    bun(copy, ["test", "--only-failures", "--bail", "--path-ignore-patterns=", "-t", names, file]);
+  const { success, output } = await run();
+  if (!success || /^ *0 pass$/m.test(output)) return `its tests don't pass without it:\n${output}`;
   await mutate(copy, mutation);
-  const failed = /^\(fail\) (.*)/m.exec(`${run().stderr}`);
+  const failed = /^\(fail\) (.*)/m.exec((await run()).output);
   return failed === null ? `missed by ${file}` : `found by ${file}: ${failed[1]}`;
 }
 
 async function runSoak(copy: string, mutation: SoakMutation): Promise<string> {
   await mutate(copy, mutation);
-  const command = [process.execPath, "test/lab/main.ts", "soak", "--seed=2", ...mutation.options];
-  const { stdout, stderr } = Bun.spawnSync(command, { cwd: copy });
-  const output = `${stdout}${stderr}`;
+  const { output } = await bun(copy, ["test/lab/main.ts", "soak", "--seed=2", ...mutation.options]);
   const found = output.match(/(?<=BROKEN ).*/g)?.find((text) => mutation.finding.test(text));
   return found === undefined ? `missed:\n${output}` : `found: ${found}`;
 }
@@ -76,7 +80,10 @@ async function runSoak(copy: string, mutation: SoakMutation): Promise<string> {
 const [first = SEARCH_SECONDS, ...only] = process.argv.slice(2);
 if (first === "soak") process.exit(await countMissed(SOAK_MUTATIONS, only, runSoak));
 process.exit(
-  await countMissed(MUTATIONS, only, (copy, mutation) => {
+  await countMissed(MUTATIONS, only, async (copy, mutation) => {
+    const { checkedBy } = mutation;
+    const checked = checkedBy && (await inCopy((other) => runTests(other, mutation, checkedBy, ".")));
+    if (checked && !checked.startsWith("found")) return checked;
     if (mutation.tests !== undefined) return runTests(copy, mutation, ...mutation.tests);
     return mutation.scenario === "hostile"
       ? searchHostile(copy, mutation)

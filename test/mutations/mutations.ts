@@ -20,12 +20,16 @@ export interface Mutation extends Edit {
   /** The simulation searches only this scenario; absent: all. With "hostile", new seeds of the search for
    *  hostile input must find it. */
   readonly scenario?: string;
+  /** A file of `bun run check` that must find it too, where that command lacks the tests or the search. */
+  readonly checkedBy?: string;
 }
 
 const COMPARE = "test/interop/scenarios/compare.test.ts";
 const MEANING = "test/interop/scenarios/meaning.test.ts";
 const DELIVERY = "test/interop/delivery/delivery.test.ts";
 const FAILOVER = "test/simulation/tunnel/failover/failover.test.ts";
+const FAST_PATH = "test/router/routing/fast-path.test.ts";
+const SCENARIOS = "test/simulation/scenarios.test.ts";
 const SAME_BYTES = "test/interop/tunnel/same-bytes.test.ts";
 const SAME_OUTCOMES = "test/interop/tunnel/same-outcomes.test.ts";
 
@@ -43,12 +47,14 @@ export const MUTATIONS: readonly Mutation[] = [
     file: "src/router/routing/fast-path/plan-record.ts",
     from: "names.length + MARK_BYTES : 0",
     to: "names.length : 0",
+    checkedBy: FAST_PATH,
   },
   {
     what: "a wrong counter: deliveries by the fast path are not counted for the subscription",
     file: "src/router/routing/fast-path/plan-record.ts",
     from: "subscription.delivered += hits;\n    if (sent",
     to: "subscription.delivered += 0;\n    if (sent",
+    checkedBy: FAST_PATH,
   },
   {
     what: "a stale cached answer: the first change of interest is overlooked",
@@ -56,18 +62,21 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "return version == load<u32>(entry, ENTRY_VERSION);",
     to: "return version - load<u32>(entry, ENTRY_VERSION) < 2;",
     scenario: "steady",
+    checkedBy: FAST_PATH,
   },
   {
     what: "lines at the end of a full output block are lost",
     file: "src/router/routing/fast-path/output-buffers.ts",
     from: "if (isHeld) egress.to = words[at]! - layout.ARENA;",
     to: "",
+    checkedBy: FAST_PATH,
   },
   {
     what: "a lost flush at the end of a block: output in more than one block is not flushed",
     file: "src/router/routing/fast-path/output-buffers.ts",
     from: "egress.mark();",
     to: "if (egress.head() === egress) egress.mark();",
+    checkedBy: "test/router/routing/fast-path-lines.test.ts",
   },
   {
     what: "a member of a queue group is chosen after it left",
@@ -75,12 +84,14 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "if (!isCurrent(entry)) return false;",
     to: "if (load<u16>(load<u32>(entry, ENTRY_PLAN), 2) == 0 && !isCurrent(entry)) return false;",
     scenario: "steady",
+    checkedBy: FAST_PATH,
   },
   {
     what: "a partial write is counted twice",
     file: "src/connection/link/link.ts",
     from: "if (taken < wanted) return progress || taken > 0;",
     to: "if (taken < wanted) { egress.wireBytes += taken; return progress || taken > 0; }",
+    checkedBy: SCENARIOS,
   },
   {
     what: "a message of 1 MiB is cut short",
@@ -123,6 +134,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "(!target.session.peer.isSpoke || replyPath.isGuarded === true || mustShowAck(frame, replyPath))",
     to: "false",
     tests: [DELIVERY, "as sidecars.*directly after"],
+    checkedBy: "test/router/routing/leaf-replies.test.ts",
   },
   {
     what: "a message goes to only one of two regions",
@@ -130,6 +142,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "i < gateways.length; i++",
     to: "i < Math.min(1, gateways.length); i++",
     tests: [DELIVERY, "^three regions:.*publish at once"],
+    checkedBy: SCENARIOS,
   },
   {
     what: "default_permissions do not apply",
@@ -144,6 +157,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "listOf(remote.deny_exports)",
     to: "[]",
     tests: ["test/interop/leaf/permissions.test.ts", "spoke of nats-server.*leaf node denies"],
+    checkedBy: "test/config/leaf.test.ts",
   },
   {
     what: "a region before 2.9 gets no messages until it lists its interest, which it never does",
@@ -151,6 +165,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: 'flag(fields, "gateway_iom")',
     to: "true",
     tests: ["test/interop/delivery/old-releases.test.ts", "2.8"],
+    checkedBy: "test/router/gateway/optimistic.test.ts",
   },
   {
     what: "a tunnel passes the addresses in a later INFO, so nats-servers learn a way around it",
@@ -158,6 +173,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "if (!hasAddresses(fields))",
     to: "if (true)",
     tests: ["test/interop/tunnel/restarts.test.ts", "knows only the tunnels"],
+    checkedBy: "test/tunnel/relay.test.ts",
   },
   {
     what: "a stream that catches up waits in one flow with the servers' other messages",
@@ -186,6 +202,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "const equal = regionRateMax / (outputs.length + others.length);",
     to: "const equal = regionRateMax;",
     tests: ["test/interop/tunnel/restarts.test.ts", "max_rate"],
+    checkedBy: "test/wan/queueing/rate-shares.test.ts",
   },
   {
     what: "the timeout of a silent peer counts as a refusal by the tunnel's destination",
@@ -285,6 +302,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "if (this.isGateClosed) {",
     to: "if (false) {",
     scenario: "hostile",
+    checkedBy: "test/connection/session/read-gate.test.ts",
   },
   {
     what: "a subscription that is not UTF-8 grows in an import, and fails an assertion",
@@ -293,6 +311,7 @@ export const MUTATIONS: readonly Mutation[] = [
     to: "intersection(new TextDecoder().decode(buf.subarray(from, to)),",
     also: { file: "src/router/routing/propagate.ts", from: "to - from > PATTERN_BYTES_MAX", to: "false" },
     scenario: "hostile",
+    checkedBy: "test/router/routing/imports-streams.test.ts",
   },
   {
     what: "each unread PONG has a record that no limit counts",
@@ -300,6 +319,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "#addLine(size: number): WaitingLines {",
     to: "#records = new WaitingMessages(); #addLine(size: number) { this.#records.note(size, 0, 0);",
     scenario: "hostile",
+    checkedBy: "test/access/budgets/region-budget.test.ts",
   },
   {
     what: "a snapshot writes all queue groups of a subject in one step, and keeps a record of each part",
@@ -308,6 +328,7 @@ export const MUTATIONS: readonly Mutation[] = [
     to: "for (let q = queue; q !== undefined; q = this.#dueQueues.pop()) this.writeGroup(snapshot, node, q);",
     also: { file: "src/access/border/advertised-parts.ts", from: "MASKS_MAX = 64", to: "MASKS_MAX = 0" },
     scenario: "hostile",
+    checkedBy: "test/router/inter-server/interest-sender.test.ts",
   },
   {
     what: "a trace repeats a client's name for each of its subscriptions, without a limit",
@@ -315,6 +336,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "#roomBytes = TRACED_RECEIVERS_BYTES_MAX;",
     to: "#roomBytes = Infinity;",
     scenario: "hostile",
+    checkedBy: "test/router/routing/trace.test.ts",
   },
   {
     what: "the account in a request's body overrides the account that asks",
@@ -322,6 +344,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "{ ...read, account: context.account }",
     to: "{ ...read, account: read.account || context.account }",
     scenario: "hostile",
+    checkedBy: "test/monitoring/system.test.ts",
   },
   {
     what: "a revoked activation token still opens a private export",
@@ -329,6 +352,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "!isRevoked(revocations, importer, issuedAt)",
     to: "true",
     scenario: "hostile",
+    checkedBy: "test/access/jwt/activation.test.ts",
   },
   {
     what: "a route needs only the right user name",
@@ -336,6 +360,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "return isRight === true ? user === wanted : isRight;",
     to: "return user === wanted;",
     scenario: "hostile",
+    checkedBy: "test/router/route/session.test.ts",
   },
   {
     what: "the slow path delivers one small message in fifty twice",
@@ -355,6 +380,21 @@ export const MUTATIONS: readonly Mutation[] = [
     if (previous !== subscription && below(this.random, 50) === 0)
       this.#writer.toClient(frame, forClients, previous);
     this.previous = subscription;`,
+    tests: [MEANING, "gives the same results"],
+  },
+  {
+    what: "the slow path delivers a message for one queue group to all groups",
+    file: "src/router/routing/delivery/delivery.ts",
+    from: "if (listed && !isListed(frame, queue.name, 0, queue.name.length, long)) continue;",
+    to: "",
+    tests: [MEANING, "gives the same results"],
+  },
+  {
+    what: "the slow path loses one in twenty deliveries to a queue group's member",
+    file: "src/router/routing/delivery/delivery.ts",
+    from: "if (other === null) this.#toClient(frame, views, member);",
+    to: `if (below(this.random, 20) === 0) return true;
+      if (other === null) this.#toClient(frame, views, member);`,
     tests: [MEANING, "gives the same results"],
   },
   {

@@ -4,7 +4,7 @@
 import { beforeAll, expect, test } from "bun:test";
 import { whyNoIsthmus } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { judge, REPLAYS } from "../../lab/scenarios/meaning/comparison.ts";
+import { judge, REPLAYS, replaysAllowed } from "../../lab/scenarios/meaning/comparison.ts";
 import { planFor } from "../../lab/scenarios/meaning/plan.ts";
 import { Coverage, describeVerdict } from "../../lab/scenarios/meaning/report.ts";
 import { executableToTest } from "../../lab/scenarios/seeded-command.ts";
@@ -25,6 +25,8 @@ guardProcesses();
 
 describeUnless(whyNoIsthmus() ?? whyMissing("2.15"), "random configurations and operations", () => {
   const coverage = new Coverage();
+  /** The report of a seed, once for each of its replays. */
+  const replays: string[] = [];
   let executable: string;
   beforeAll(async () => {
     executable = await executableToTest();
@@ -37,10 +39,17 @@ describeUnless(whyNoIsthmus() ?? whyMissing("2.15"), "random configurations and 
       const report = `bun run lab meaning --seed ${plan.seed}: ${describeVerdict(verdict)}`;
       reportReplays(verdict.replays, report);
       expect(["same", "unstable", "not repeatable"], report).toContain(verdict.result);
+      if (verdict.replays === 0) return;
+      replays.push(...Array(verdict.replays).fill(report));
+      const reports = ["The run has needed too many replays.", ...new Set(replays)].join("\n");
+      expect(replays.length, reports).toBeLessThanOrEqual(replaysAllowed(SEEDS.length));
     });
 
-  test("each operation has succeeded with nats-server on each of its paths, in each deployment", () => {
-    console.log(String(coverage));
-    expect(coverage.gaps).toEqual([]);
-  });
+  test.serial(
+    "each operation has succeeded with nats-server on each of its paths, in each deployment",
+    () => {
+      console.log(String(coverage));
+      expect(coverage.gaps).toEqual([]);
+    },
+  );
 });

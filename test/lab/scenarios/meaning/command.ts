@@ -12,7 +12,7 @@ import {
   seedsOf,
   totalsLine,
 } from "../seeded-command.ts";
-import { judge, REPLAYS, type Settings, smallestCase } from "./comparison.ts";
+import { judge, REPLAYS, replaysAllowed, type Settings, smallestCase } from "./comparison.ts";
 import { DEPLOYMENTS } from "./deployments.ts";
 import { type Plan, planFor } from "./plan.ts";
 import { Coverage, describeDifference, describePlan, describeStage, describeVerdict } from "./report.ts";
@@ -21,7 +21,7 @@ const HELP = `bun run lab meaning [options]
 
 Runs random configurations and client operations with Isthmus and with a nats-server in its place, and reports
 whatever an application can tell apart. The exit code is 1 if timing cannot explain a difference, if a
-difference is repeatable, or if a run fails.
+difference is repeatable, if a run fails, or if there are more than two replays per 32 seeds.
 
 options
 ${SEED_HELP}
@@ -74,6 +74,11 @@ export async function meaningCommand(args: string[]): Promise<boolean> {
   };
   await Promise.all(Array.from({ length: values.verbose ? 1 : integerOf("jobs", values.jobs, 1) }, work));
   console.log(`\n${coverage}\n\n${totalsLine(results)}`);
+  const allowed = replaysAllowed(results.length);
+  if (results.reduce((total, { replays }) => total + replays, 0) > allowed) {
+    console.log(`Timing explains at most ${allowed} replays, so these differences point to a bug.`);
+    return false;
+  }
   return !results.some(({ result }) => ["WRONG", "DIFFERENT", "ERROR"].includes(result));
 }
 

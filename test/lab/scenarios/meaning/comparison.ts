@@ -21,6 +21,12 @@ const SHRINKING_RUNS_MAX = 40;
 /** The default of `Settings.replays`. */
 export const REPLAYS = 2;
 
+/** How many replays a run of this many seeds may need in total. Races are rare, whereas a bug that loses a
+ *  few messages at random is excused by one replay after another. */
+export function replaysAllowed(seeds: number): number {
+  return 2 * Math.ceil(seeds / 32);
+}
+
 export interface Settings {
   /** What runs at the tested sites. With a nats-server, every difference is a fault of the test. */
   readonly tested: Kind;

@@ -32,6 +32,8 @@ export interface Site {
   readonly hasOperator?: boolean;
   /** The feature flags that are turned on at its servers. */
   readonly featureFlags?: readonly string[];
+  /** Whether its clients ask not to receive their own messages. */
+  readonly noEcho?: boolean;
 }
 
 /** Draws the sites of a deployment, in the order in which they start. */

@@ -2,7 +2,7 @@
 
 import type { MsgHdrs } from "@nats-io/transport-node";
 import { digestOf } from "./ledger.ts";
-import type { Client } from "./plan.ts";
+import type { Client, Listener } from "./plan.ts";
 
 /** The fields of `Nats-Request-Info` whose presence is compared, but not their value. */
 const VOLATILE_FIELDS = ["start", "id", "rtt"];
@@ -29,6 +29,14 @@ export function normalize(text: string, names: ReadonlyMap<string, string>): str
 
 export function describeClient({ account, user, server }: Client): string {
   return `${account}-${user}@${server}`;
+}
+
+export function describeListener({ client, subject, queue }: Listener): string {
+  return `${describeClient(client)} on ${subject}${queue ? ` in ${describeGroup(queue)}` : ""}`;
+}
+
+export function describeGroup(queue: string): string {
+  return `the queue group ${queue.replace(/-+$/, "…")}`;
 }
 
 export function describeError(error: unknown): string {

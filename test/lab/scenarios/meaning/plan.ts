@@ -32,6 +32,11 @@ import {
 import { withoutReturn } from "./unsupported.ts";
 
 const ATTEMPTS_MAX = 10;
+/** The permissions name the first group. The second is a prefix of it, and the third makes a long line. */
+const QUEUE_GROUPS = ["workers", "work", "long".padEnd(300, "-")];
+/** From the third message of a subject on, Isthmus uses its fast path. */
+const BURST_MESSAGES = 4;
+const QUEUE_MESSAGES = 6;
 
 export interface Plan {
   readonly seed: number;
@@ -62,6 +67,7 @@ interface Action<Operation> {
 export interface Listener {
   readonly client: Client;
   readonly subject: string;
+  readonly queue?: string;
   /** The subscription stays until the end of the run, and so has to survive reloads. */
   readonly stays?: boolean;
 }
@@ -72,7 +78,9 @@ export interface ExchangeStep extends Action<keyof typeof EXCHANGES> {
   /** The accounts through which imports can carry the message, in this order. */
   readonly accounts: readonly string[];
   readonly headers: "none" | "plain" | "forged";
-  /** The intended receivers: one responder, or the members of a queue group. */
+  /** How many messages the client publishes. */
+  readonly count: number;
+  /** The intended receivers: one responder, or the members of several queue groups. */
   readonly receivers: readonly Listener[];
   /** Further subscribers, which never respond. */
   readonly observers: readonly Listener[];
@@ -126,9 +134,11 @@ export function planFor(seed: number): Plan {
   // The seed alone decides the deployment, so that a report needs to name nothing else.
   const deployment = DEPLOYMENTS[seed % DEPLOYMENTS.length]!;
   const draw = new Draw(seed);
-  // The flags have a generator of their own, so that a new flag does not change the rest of a seed's plan.
-  const sites = drawFeatureFlags(new Draw(~seed >>> 0), drawSites(draw, deployment));
-  const author = new StepAuthor(draw, sites);
+  // Details have a generator of their own, so that a new one does not change the rest of a seed's plan.
+  const details = new Draw(~seed >>> 0);
+  const flagged = drawFeatureFlags(details, drawSites(draw, deployment));
+  const sites = flagged.map((site) => ({ ...site, noEcho: !site.isSidecar && details.chance(30) }));
+  const author = new StepAuthor(draw, details, sites);
   const steps = draw
     .shuffled(combinationsFor(seed, deployment))
     .flatMap((combination, index) => author.step(combination, `s${index + 1}`) ?? []);
@@ -172,6 +182,7 @@ class StepAuthor {
 
   constructor(
     private readonly draw: Draw,
+    private readonly details: Draw,
     readonly sites: readonly Site[],
   ) {
     const kinds = ["stream", "stream", "service", "service", "service"] as const;
@@ -200,7 +211,7 @@ class StepAuthor {
   }
 
   #exchange(operation: Step["operation"], path: Path) {
-    const { draw } = this;
+    const { draw, details } = this;
     // A stream import carries no responses. With sidecars, it is not compared how such a request fails.
     const expectsResponse = operation !== "publish" && operation !== "queue group";
     const needsReplies = expectsResponse && (draw.chance(90) || this.#hasSidecars);
@@ -213,25 +224,36 @@ class StepAuthor {
     const mapped = draw.of([far, names.find(({ account }) => account === alias.account)!]);
     const [from, to] = path === "import" ? [near, far] : path === "mapping" ? [alias, mapped] : [own, own];
     // A sidecar keeps an importer's messages in the region that has the import, as concepts.md explains.
-    const clientOf = ({ account }: Name): Client =>
-      this.#client(account, this.#hasSidecars && account !== exporter.account ? channel.at : undefined);
+    const sitesOf = ({ account }: Name) =>
+      this.#hasSidecars && account !== exporter.account ? channel.at : undefined;
     const requesterSites = expectsResponse ? this.#requesterSites(operation, channel) : undefined;
-    const listener = (name: Name): Listener => {
-      const subject = draw.of([name.subject, name.pattern, name.subject.replace(/\.\w$/, ".>")]);
-      return { client: clientOf(name), subject };
+    const listener = (name: Name, source = draw): Listener => {
+      const subject = source.of([name.subject, name.pattern, name.subject.replace(/\.\w$/, ".>")]);
+      return { client: this.#client(name.account, sitesOf(name), source), subject };
     };
     const observer = (): Listener => {
       const candidate = listener(draw.of([...names, alias, ...diverted]));
       return { ...candidate, stays: draw.chance(25) && this.#survivesReloads(candidate.client, channel) };
     };
-    const client = requesterSites === undefined ? clientOf(from) : this.#client(from.account, requesterSites);
-    const member = () => withoutReturn(this.sites, client, path, listener(to));
+    const client = this.#client(from.account, requesterSites ?? sitesOf(from));
+    const joined = (member: Listener, queue: string): Listener =>
+      withoutReturn(this.sites, client, path, { ...member, queue });
+    const groups = (): Listener[] => {
+      const [first, ...others] = details.shuffled(QUEUE_GROUPS);
+      const member = () => joined(listener(to), first!);
+      const membersOf = (queue: string) => details.some(2, () => joined(listener(to, details), queue));
+      return [member(), ...draw.some(3, member), ...others.slice(details.below(2)).flatMap(membersOf)];
+    };
+    const responder = (): Listener =>
+      expectsResponse && details.chance(30) ? joined(listener(to), details.of(QUEUE_GROUPS)) : listener(to);
+    const isBurst = operation !== "response with a reply" && details.chance(50);
     return {
       client,
       subject: from.subject,
       accounts: order.slice(order.indexOf(from.account)),
       headers: draw.of(["none", "plain", "forged"] as const),
-      receivers: operation === "queue group" ? [member(), ...draw.some(3, member)] : [listener(to)],
+      count: operation === "queue group" ? QUEUE_MESSAGES : isBurst ? BURST_MESSAGES : 1,
+      receivers: operation === "queue group" ? groups() : [responder()],
       observers: draw.some(operation === "no responders" ? 2 : 4, observer).slice(1),
     };
   }
@@ -290,9 +312,9 @@ class StepAuthor {
   }
 
   /** A client at one of these sites, or at any. Clients of Isthmus itself are the most frequent. */
-  #client(account: string, at?: readonly string[]): Client {
+  #client(account: string, at?: readonly string[], draw = this.draw): Client {
     const sites = this.sites.filter(({ name, isSidecar }) => !isSidecar && (at?.includes(name) ?? true));
-    const site = this.draw.of([...sites, ...sites.filter(({ isTested }) => isTested)]);
-    return { server: this.draw.of(serversOf(site)), account, user: this.draw.chance(20) ? "limited" : "app" };
+    const site = draw.of([...sites, ...sites.filter(({ isTested }) => isTested)]);
+    return { server: draw.of(serversOf(site)), account, user: draw.chance(20) ? "limited" : "app" };
   }
 }

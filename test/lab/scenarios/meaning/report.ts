@@ -2,7 +2,7 @@
 
 import type { Difference, Stage, Verdict } from "./comparison.ts";
 import { DEPLOYMENTS, type Deployment } from "./deployments.ts";
-import { describeClient } from "./observations.ts";
+import { describeClient, describeListener } from "./observations.ts";
 import { combinationsOf, type Listener, type Plan, type Step } from "./plan.ts";
 import type { Rule } from "./rules.ts";
 
@@ -36,14 +36,10 @@ export function describeStage(stage: Stage, rules: readonly Rule[] = []): string
   if (stage.kind === "jetstream")
     return `${title} through ${stage.apiPrefix}, for ${stage.owner} at ${stage.home}`;
   const list = (listeners: readonly Listener[]): string =>
-    listeners
-      .map(
-        ({ client, subject, stays }) => `${describeClient(client)} on ${subject}${stays ? " (stays)" : ""}`,
-      )
-      .join(", ");
+    listeners.map((each) => `${describeListener(each)}${each.stays ? " (stays)" : ""}`).join(", ");
   const receivers = stage.operation === "no responders" ? "" : `; to ${list(stage.receivers)}`;
   const observers = stage.observers.length > 0 ? `; observed by ${list(stage.observers)}` : "";
-  return `${title} on ${stage.subject}, headers: ${stage.headers}${receivers}${observers}`;
+  return `${title} on ${stage.subject}, count: ${stage.count}, headers: ${stage.headers}${receivers}${observers}`;
 }
 
 /** The result, and then the violations and differences. */

@@ -9,7 +9,7 @@ import type { Configuration } from "./configuration.ts";
 import { ALL_ACCOUNTS, SYSTEM_ACCOUNT, serversOf, siteOf, systemNetworkOf } from "./deployments.ts";
 import { Ledger } from "./ledger.ts";
 import { describeClient, describeError, describeMessage, normalize } from "./observations.ts";
-import type { Client, Plan } from "./plan.ts";
+import type { Client, Listener, Plan } from "./plan.ts";
 import type { Rule } from "./rules.ts";
 
 export class Run {
@@ -115,10 +115,10 @@ export class Run {
   /** Opens a new connection, and observes the errors that its server sends. */
   async connect(client: Client, name = describeClient(client)): Promise<NatsConnection> {
     const site = siteOf(this.plan.sites, client.server);
-    const more = { ...this.configuration.loginOf(client), name, reconnect: false, noAsyncTraces: true };
+    const options = { name, noEcho: site.noEcho ?? false, reconnect: false, noAsyncTraces: true };
     const connection = await this.#world.client(site.name, {
       index: serversOf(site).indexOf(client.server),
-      more,
+      more: { ...this.configuration.loginOf(client), ...options },
     });
     void (async () => {
       for await (const status of connection.status())
@@ -129,12 +129,7 @@ export class Run {
 
   /** Subscribes until the end of the step, or of the run if the subscription `stays`. */
   async subscribe(
-    {
-      client,
-      subject,
-      stays = false,
-      queue,
-    }: { client: Client; subject: string; stays?: boolean; queue?: string },
+    { client, subject, queue, stays = false }: Listener,
     onMessage: (message: Msg, connection: NatsConnection) => void,
   ): Promise<Subscription> {
     const connection = await this.client(client);

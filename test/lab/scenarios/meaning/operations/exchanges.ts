@@ -3,11 +3,10 @@
 
 import { headers, type Msg, type MsgHdrs, type NatsConnection } from "@nats-io/transport-node";
 import { ACCOUNTS, siteOf } from "../deployments.ts";
-import { describeClient, describeMessage } from "../observations.ts";
+import { describeGroup, describeListener, describeMessage } from "../observations.ts";
 import type { Client, ExchangeStep, Listener } from "../plan.ts";
 import type { Run } from "../run.ts";
 
-const QUEUE_MESSAGES = 6;
 /** The steps use these sizes in turn. The larger ones need several reads, S2 blocks and fragments. */
 const PAYLOAD_BYTES = [0, 0, 3_000, 0, 0, 0, 150_000];
 
@@ -26,39 +25,38 @@ export const EXCHANGES = {
 
   /** An empty message ends a chunked response. A singleton export passes only the first message. */
   async "streamed response"(run: Run, step: ExchangeStep): Promise<boolean> {
-    return (await request(run, step, ["first", "second", "", "after the end"])) > 1;
+    return (await request(run, step, ["first", "second", "", "after the end"])) > step.count;
   },
 
   async "no responders"(run: Run, step: ExchangeStep): Promise<boolean> {
-    const responses = await listen(run, { client: step.client, subject: inboxOf(step) });
-    await send(run, step, inboxOf(step));
+    const responses = await listen(run, inboxOf(step));
+    await send(run, step, true);
     return responses.some((response) => response.headers?.code === 503);
   },
 
   async "response with a reply"(run: Run, step: ExchangeStep): Promise<boolean> {
     const receiver = step.receivers[0]!;
-    const reply = `${inboxOf(step)}.responder`;
+    const reply = `_INBOX.${step.id}.responder`;
     await listen(run, receiver, (message) => message.respond(payloadOf(run, step, "response"), { reply }));
-    await listen(run, { client: step.client, subject: inboxOf(step) }, (message) =>
-      message.respond(payloadOf(run, step, "thanks")),
-    );
+    await listen(run, inboxOf(step), (message) => message.respond(payloadOf(run, step, "thanks")));
     const thanks = await listen(run, { client: receiver.client, subject: reply });
-    await send(run, step, inboxOf(step));
+    await send(run, step, true);
     await run.awaitMessages(step.accounts.toReversed());
     await run.awaitMessages(step.accounts);
     return thanks.length > 0;
   },
 
-  /** The member is chosen at random, so only the number of copies and the preferred location are compared. */
+  /** A group's member is chosen at random, so only its location and the number of copies are compared. */
   async "queue group"(run: Run, step: ExchangeStep): Promise<boolean> {
     const locations: string[] = [];
     for (const member of step.receivers)
-      await run.subscribe({ ...member, queue: "workers" }, (message) => {
-        run.count(`the queue group in ${member.client.account}`, message);
+      await run.subscribe(member, (message) => {
+        const group = describeGroup(member.queue!);
+        run.count(`${group} in ${member.client.account}`, message);
         locations.push(locationOf(run, step, member.client));
-        run.observe(`a member ${locations.at(-1)} receives`, message.subject);
+        run.observe(`a member of ${group} ${locations.at(-1)} receives`, message.subject);
       });
-    await send(run, step, undefined, QUEUE_MESSAGES);
+    await send(run, step);
     return locations.length > 0;
   },
 };
@@ -82,7 +80,7 @@ export function forgedHeaders(account: string): MsgHdrs {
 async function listen(run: Run, listener: Listener, handle?: Handler): Promise<Msg[]> {
   const received: Msg[] = [];
   await run.subscribe(listener, (message, connection) => {
-    const receiver = `${describeClient(listener.client)} on ${listener.subject}`;
+    const receiver = describeListener(listener);
     run.observe(`${receiver} receives`, describeMessage(message));
     run.count(receiver, message);
     received.push(message);
@@ -91,16 +89,18 @@ async function listen(run: Run, listener: Listener, handle?: Handler): Promise<M
   return received;
 }
 
-/** Adds the step's observers, publishes its message, and waits until that has arrived everywhere. */
-async function send(run: Run, step: ExchangeStep, reply?: string, count = 1): Promise<void> {
+/** Adds the step's observers, publishes its messages, and waits until they have arrived everywhere. */
+async function send(run: Run, step: ExchangeStep, isRequest = false): Promise<void> {
   for (const observer of step.observers) await listen(run, observer);
   const publisher = await run.client(step.client);
   await run.awaitInterest(ACCOUNTS);
   const fields = step.headers === "forged" ? forgedHeaders("A") : headers();
   for (const color of ["red", "green"]) fields.append("Color", color);
-  const options = { ...(reply && { reply }), ...(step.headers !== "none" && { headers: fields }) };
-  for (let sent = 0; sent < count; sent++)
-    publisher.publish(step.subject, payloadOf(run, step, "message"), options);
+  for (let sent = 0; sent < step.count; sent++)
+    publisher.publish(step.subject, payloadOf(run, step, "message"), {
+      ...(isRequest && { reply: `_INBOX.${step.id}.${sent}` }),
+      ...(step.headers !== "none" && { headers: fields }),
+    });
   await run.awaitMessages(step.accounts);
 }
 
@@ -114,8 +114,8 @@ async function request(run: Run, step: ExchangeStep, texts: readonly string[]): 
       else message.respond(payloadOf(run, step, text), options);
     }
   });
-  const responses = await listen(run, { client: step.client, subject: inboxOf(step) });
-  await send(run, step, inboxOf(step));
+  const responses = await listen(run, inboxOf(step));
+  await send(run, step, true);
   await run.awaitMessages(step.accounts.toReversed());
   return responses.filter((response) => !response.headers?.code).length;
 }
@@ -124,8 +124,9 @@ function payloadOf(run: Run, { id }: ExchangeStep, text: string): Buffer {
   return run.ledger.payload(`${text} of ${id}`, PAYLOAD_BYTES[Number(id.slice(1)) % PAYLOAD_BYTES.length]);
 }
 
-function inboxOf({ id }: ExchangeStep): string {
-  return `_INBOX.${id}`;
+/** Each request has its own reply subject. Several requests share a wildcard subscription. */
+function inboxOf({ id, client, count }: ExchangeStep): Listener {
+  return { client, subject: `_INBOX.${id}.${count === 1 ? 0 : "*"}` };
 }
 
 /** Where a member is, as precisely as nats-server's preference determines it. nats-server chooses at random
