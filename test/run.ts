@@ -3,6 +3,7 @@
 //
 // Usage: bun run test [PART] [FILE or FOLDER…] [--shard=I/N] [--no-skip]. runner/parts.ts lists the parts.
 // With --no-skip, a skipped test fails unless its reason is in ALLOWED_SKIPS of lab/skip.ts.
+// `bun run check [--repeat]` is the part "check". With the flag, the changed files run ten times.
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,21 +12,32 @@ import { parseArgs } from "node:util";
 import { compileExecutable } from "../packaging/executable.ts";
 import { LANES } from "./lab/ports.ts";
 import { TEST_SEED } from "./lab/seed.ts";
+import { REPO_ROOT, whyMissing } from "./lab/tools/nats-server.ts";
+import { changesIn } from "./runner/changes.ts";
+import { runGroup } from "./runner/group.ts";
 import { type Job, type JobResult, runJob } from "./runner/job.ts";
-import { CORES, type Plan, planOf } from "./runner/parts.ts";
+import { CORES, type Plan, planOf, type Round } from "./runner/parts.ts";
 import { resultLine, summaryLines, totalsOf } from "./runner/summary.ts";
 
 /** A job that takes longer hangs. The timeout of a test cannot end an endless loop. */
 const JOB_MILLIS = 30 * 60_000;
+/** How often `--repeat` runs the changed files. */
+const REPEATED_RUNS = 10;
 
-async function main(plan: Plan, executable: string, maySkip: boolean): Promise<number> {
-  const { part, checks, unit, real, alone } = plan;
-  const jobCount = checks.length + unit.length + real.length + alone.length;
+async function main(
+  plan: Plan,
+  rounds: readonly Round[],
+  executable: string,
+  maySkip: boolean,
+): Promise<number> {
+  const { part, checks, notes } = plan;
+  const jobCount =
+    checks.length + rounds.flatMap(({ unit, real, alone }) => [...unit, ...real, ...alone]).length;
   const results: JobResult[] = [];
   // Tests start Isthmus about a thousand times in a full run, which is quicker from an executable.
-  const compiles = real.length + alone.length > 0;
+  const compiles = plan.real.length + plan.alone.length > 0;
   const shared = { TEST_SEED: String(TEST_SEED), ...(compiles && { ISTHMUS_TEST_EXECUTABLE: executable }) };
-  console.log(`TEST_SEED=${TEST_SEED}`);
+  console.log([`TEST_SEED=${TEST_SEED}`, ...notes].join("\n"));
 
   /** Each lane takes the next job when its last one has ended. */
   const inLanes = async (lanes: number, jobs: readonly Job[]): Promise<void> => {
@@ -46,30 +58,37 @@ async function main(plan: Plan, executable: string, maySkip: boolean): Promise<n
   // If a build fails, the tests that need it fail or are skipped, and are counted.
   await Promise.all([
     inLanes(CORES, checks),
-    part.tools && fetchTools(part.tools),
+    part.tools &&
+      runGroup([process.execPath, "test/lab/tools/fetch.ts", ...part.tools], { output: "inherit" }),
     compiles && compileExecutable({ outfile: executable }).catch(console.error),
   ]);
-  await inLanes(1, unit);
-  await inLanes(LANES, real);
-  await inLanes(1, alone);
+  for (const { unit, real, alone } of rounds) {
+    await inLanes(1, unit);
+    await inLanes(LANES, real);
+    await inLanes(1, alone);
+  }
 
-  if (part.note !== undefined) console.log(`\n${part.note}`);
+  if (notes.length > 0) console.log(`\n${notes.join("\n")}`);
   console.log(summaryLines(results, TEST_SEED, plan.command).join("\n"));
   return totalsOf(results).failed > 0 ? 1 : 0;
 }
 
-async function fetchTools(tools: readonly string[]): Promise<void> {
-  const command = [process.execPath, "test/lab/tools/fetch.ts", ...tools];
-  await Bun.spawn(command, { stdout: "inherit", stderr: "inherit" }).exited;
-}
-
 const { values, positionals } = parseArgs({
-  options: { "no-skip": { type: "boolean" }, shard: { type: "string" } },
+  options: { "no-skip": { type: "boolean" }, repeat: { type: "boolean" }, shard: { type: "string" } },
   allowPositionals: true,
 });
-const plan = planOf(positionals, values.shard);
+const isCheck = positionals[0] === "check";
+if (values.repeat && !isCheck) throw new Error("usage: bun run check --repeat");
+// Without a nats-server, `check` would skip the comparison of meaning and still pass.
+const missing = isCheck ? whyMissing("2.15") : undefined;
+if (missing !== undefined) {
+  console.error(`Cannot check, because ${missing}`);
+  process.exit(1);
+}
+const plan = planOf(positionals, values.shard, isCheck ? changesIn(REPO_ROOT) : undefined);
+const rounds = [plan, ...Array<Round>(values.repeat ? REPEATED_RUNS - 1 : 0).fill(plan.changed)];
 const scratch = mkdtempSync(join(tmpdir(), "isthmus-tests-"));
 process.on("exit", () => rmSync(scratch, { recursive: true }));
 process.on("SIGINT", () => process.exit(130));
 process.on("SIGTERM", () => process.exit(143));
-process.exit(await main(plan, join(scratch, "isthmus"), !values["no-skip"]));
+process.exit(await main(plan, rounds, join(scratch, "isthmus"), !values["no-skip"]));

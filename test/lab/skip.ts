@@ -12,6 +12,19 @@ export const ALLOWED_SKIPS = {
   installedService: "this machine has /run/isthmus",
 } as const;
 
+/** The packages that are not named after their program. */
+const DEBIAN_PACKAGES: Readonly<Record<string, string>> = {
+  Chromium: "chromium-headless-shell fonts-open-sans",
+  "dpkg-deb": "dpkg",
+  ip: "iproute2",
+  nft: "nftables",
+  nsenter: "util-linux",
+  rpmbuild: "rpm",
+  setpriv: "util-linux",
+  "systemd-analyze": "systemd",
+  unshare: "util-linux",
+};
+
 /** `describe`, skipped if `why` gives a reason. */
 export function describeUnless(why: string | undefined, title: string, cases: () => void): void {
   if (why === undefined) describe(title, cases);
@@ -33,8 +46,14 @@ export function testUnless(
 /** The reason for a tool that was not found, and how to get it; undefined if there is a `path`. */
 export function whyNo(tool: string, path: string | null | undefined): string | undefined {
   if (typeof path === "string") return undefined;
-  const download = tool in SOURCES ? `, or run: bun test/lab/tools/fetch.ts ${tool}` : "";
-  return `there is no ${tool}; install it on the PATH${download}`;
+  if (tool in SOURCES)
+    return `there is no ${tool}; put it on the PATH, or run: bun test/lab/tools/fetch.ts ${tool}`;
+  return `there is no ${tool}; on Debian, run: apt-get install ${DEBIAN_PACKAGES[tool] ?? tool}`;
+}
+
+/** The reason for the first of these programs that is not on the PATH. */
+export function whyNotOnPath(...tools: string[]): string | undefined {
+  return tools.map((tool) => whyNo(tool, Bun.which(tool))).find((why) => why !== undefined);
 }
 
 export function whyNoLinux(): string | undefined {

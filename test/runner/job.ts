@@ -4,6 +4,7 @@ import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } fr
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ALLOWED_SKIPS, reasonIn } from "../lab/skip.ts";
+import { runGroup } from "./group.ts";
 import { type TestCase, testCasesIn } from "./report.ts";
 
 type Environment = Readonly<Record<string, string>>;
@@ -12,6 +13,7 @@ export interface Job {
   readonly title: string;
   readonly command: readonly string[];
   readonly env: Environment;
+  readonly cwd?: string;
   /** "check": types or lint. "unit": `bun test` with many files, which prints its own progress. "file":
    *  `bun test` with one file. "selection": the same with a pattern for titles, which may leave out all
    *  of its tests. */
@@ -22,7 +24,7 @@ export interface JobOptions {
   readonly env: Environment;
   /** If false, a skipped test fails unless its reason is in ALLOWED_SKIPS. */
   readonly maySkip: boolean;
-  /** The process is killed after this time. */
+  /** The process and its servers are killed after this time. */
   readonly timeoutMillis: number;
 }
 
@@ -53,15 +55,12 @@ export async function runJob(job: Job, options: JobOptions): Promise<JobResult> 
   const reporter = job.kind === "check" ? [] : ["--reporter=junit", `--reporter-outfile=${reportFile}`];
   // A file, because a server that outlives a crashed job would keep a pipe open.
   const descriptor = openSync(outputFile, "a");
-  const destination = job.kind === "unit" ? "inherit" : descriptor;
-  const child = Bun.spawn([...job.command, ...reporter], {
-    stdout: destination,
-    stderr: destination,
+  const child = await runGroup([...job.command, ...reporter], {
+    cwd: job.cwd,
     env: { ...process.env, ...env, ...job.env },
-    timeout: timeoutMillis,
-    killSignal: "SIGKILL",
+    output: job.kind === "unit" ? "inherit" : descriptor,
+    timeoutMillis,
   });
-  await child.exited;
   closeSync(descriptor);
   const output = readFileSync(outputFile, "utf8");
   const cases = existsSync(reportFile) ? testCasesIn(readFileSync(reportFile, "utf8")) : [];

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { Glob } from "bun";
 import bunfig from "../../bunfig.toml";
 import { OLD_MARK } from "../lab/tools/nats-server.ts";
+import type { Changes } from "./changes.ts";
 import { REAL_JIT, UNIT_JIT } from "./jit.ts";
 import type { Job } from "./job.ts";
 
@@ -18,21 +19,28 @@ interface Part {
   /** Selects tests by their titles, in the files with real peers. */
   readonly pattern?: string;
   readonly env?: Job["env"];
-  /** Printed before the summary. */
   readonly note?: string;
 }
 
-export interface Plan {
-  readonly part: Part;
-  /** Followed by a file, this command runs the file again in the same way. */
-  readonly command: string;
-  readonly checks: readonly Job[];
+/** The jobs that run some test files once. */
+export interface Round {
   /** At most one job, in which Bun runs the files without real peers in parallel. */
   readonly unit: readonly Job[];
   /** One job for each file with real peers, so that a crash or an endless loop affects no other file. */
   readonly real: readonly Job[];
   /** The same for files that must not run beside another one. */
   readonly alone: readonly Job[];
+}
+
+export interface Plan extends Round {
+  readonly part: Part;
+  /** Followed by a file, this command runs the file again in the same way. */
+  readonly command: string;
+  readonly checks: readonly Job[];
+  /** Runs only the changed files, for `--repeat`. */
+  readonly changed: Round;
+  /** Printed at the start, and again before the summary. */
+  readonly notes: readonly string[];
 }
 
 /** The number of processes for work that never waits. */
@@ -62,9 +70,26 @@ const isSlow = matching(
   "**/{*-fuzz,*-property,backpressure,fast-path*,flows,hostile*,repeated,senders,server-load}.test.ts",
 );
 
+const MEANING = "test/interop/scenarios/meaning.test.ts";
+
+/** What `bun run check` adds to the quick tests. mutations.test.ts counts the bugs that they find. */
+const isChecked = matching(
+  MEANING,
+  "test/interop/tunnel/same-bytes.test.ts",
+  "test/router/routing/fast-path{,-lines}.test.ts",
+  "test/simulation/scenarios.test.ts",
+  "test/simulation/tunnel/**",
+  "test/tunnel/{bad-input,congested-link,failover}.test.ts",
+  "test/wan/queueing/flows.test.ts",
+);
+
+/** The ten minutes of `bun run check` have room for this many further files with real peers, unless one of
+ *  them is among the longest. On average, such a file takes 20 s. */
+const CHANGED_FILES_MAX = 5;
+
 /** These take more than a minute and a half, so they start first. The runner prints each file's time. */
 const LONGEST = [
-  "test/interop/scenarios/meaning.test.ts",
+  MEANING,
   "test/interop/sidecar/region-failover.test.ts",
   "test/interop/scenarios/delivery.test.ts",
   "test/interop/link/consumer-outage.test.ts",
@@ -79,6 +104,7 @@ const LONGEST = [
 ];
 
 const isSample = matching("test/interop/{delivery/delivery,dashboard/live}.test.ts");
+const isQuick = (file: string): boolean => (needsPeers(file) ? isSample(file) : !isSlow(file));
 
 const CHECKS = [
   "tsc --noEmit",
@@ -88,12 +114,11 @@ const CHECKS = [
 
 const PARTS: Readonly<Record<string, Part>> = {
   quick: {
-    includes: (file) => (needsPeers(file) ? isSample(file) : !isSlow(file)),
+    includes: isQuick,
     pattern: "^(gateway|leaf node):|^the dashboard",
-    note:
-      "These were the quick tests. `bun run check` adds types, lint, the simulations and other slow tests,\n" +
-      "and `bun run test full` runs all tests with real peers.",
+    note: "This run has only the quick tests. Run `bun run check` before a commit, and `.ci/run` for all tests.",
   },
+  check: { includes: (file) => isQuick(file) || isChecked(file), hasChecks: true },
   unit: { includes: (file) => !needsPeers(file), hasChecks: true },
   full: { includes: (file) => needsPeers(file) && !bootsMachines(file), tools: [] },
   all: { includes: (file) => !bootsMachines(file), hasChecks: true, tools: [] },
@@ -113,8 +138,8 @@ const PARTS: Readonly<Record<string, Part>> = {
 
 /** `words` are the name of a part, paths of test files and folders, or a name and the paths to which the part
  *  is limited. `shard`, such as "2/3", selects every third of these files, starting with the second. Throws
- *  the usage for anything else. */
-export function planOf(words: readonly string[], shard = "1/1"): Plan {
+ *  the usage for anything else. The changed files run too, whether or not they belong to the part. */
+export function planOf(words: readonly string[], shard = "1/1", changes?: Changes): Plan {
   const [name = "quick", ...rest] = words;
   const isNamed = Object.hasOwn(PARTS, name);
   const part: Part = isNamed ? PARTS[name]! : { includes: () => true };
@@ -124,26 +149,58 @@ export function planOf(words: readonly string[], shard = "1/1"): Plan {
   if (!isShard || !paths.every((path) => path.startsWith("test/") && existsSync(path)))
     throw new Error(`usage: bun run test [${Object.keys(PARTS).join(" | ")}] [test/FILE…] [--shard=I/N]`);
 
+  const changed = changes?.files.filter((file) => !bootsMachines(file)) ?? [];
   const files = (paths.length > 0 ? paths : ["test"])
     .flatMap(filesIn)
-    .filter(part.includes)
+    .filter((file) => part.includes(file) || changed.includes(file))
     .filter((_, index) => index % shardCount === position - 1);
+  return {
+    part,
+    // `check` may run a file only because it has changed.
+    command: isNamed && name !== "check" ? `bun run test ${name}` : "bun run test",
+    checks: part.hasChecks && paths.length === 0 ? CHECKS.map(checkJob) : [],
+    ...roundOf(files, part, changed),
+    changed: roundOf(
+      files.filter((file) => changed.includes(file)),
+      part,
+      changed,
+    ),
+    notes: changes === undefined ? [part.note ?? []].flat() : notesOn(changes),
+  };
+}
+
+function roundOf(files: readonly string[], part: Part, changed: readonly string[]): Round {
+  const isCheck = part === PARTS["check"];
   const {
     unit = [],
     real = [],
     alone = [],
   } = Object.groupBy(files, (file) => {
     if (!needsPeers(file)) return "unit";
-    return loadsBothCores(file) || bootsMachines(file) ? "alone" : "real";
+    return loadsBothCores(file) || bootsMachines(file) || (isCheck && file === MEANING) ? "alone" : "real";
   });
-  return {
-    part,
-    command: isNamed ? `bun run test ${name}` : "bun run test",
-    checks: part.hasChecks && paths.length === 0 ? CHECKS.map(checkJob) : [],
-    unit: unit.length > 0 ? [unitJob(unit, part)] : [],
-    real: real.map((file) => realJob(file, part)),
-    alone: alone.map((file) => realJob(file, part)),
+  const jobOf = (file: string): Job => {
+    if (!isCheck) return realJob(file, part);
+    // One seed after the other would take most of the ten minutes. `lab meaning` also runs two at once.
+    if (file === MEANING) return realJob(file, part, "--concurrent", `--max-concurrency=${CORES}`);
+    return realJob(file, isSample(file) && !changed.includes(file) ? PARTS["quick"]! : part);
   };
+  return {
+    unit: unit.length > 0 ? [unitJob(unit, part)] : [],
+    real: real.map(jobOf),
+    alone: alone.map(jobOf),
+  };
+}
+
+function notesOn({ files, notes }: Changes): string[] {
+  const added = files.filter((file) => needsPeers(file) && !bootsMachines(file) && !isChecked(file));
+  const isLong =
+    added.length > CHANGED_FILES_MAX || added.some((file) => LONGEST.includes(file) || loadsBothCores(file));
+  return [
+    `Changed test files: ${files.length}.${isLong ? " With them, this run takes more than ten minutes." : ""}`,
+    ...files.filter(bootsMachines).map((file) => `Only \`bun run test ${file.split("/")[1]}\` runs ${file}.`),
+    ...notes,
+  ];
 }
 
 function matching(...patterns: string[]): (file: string) => boolean {
@@ -168,8 +225,8 @@ function unitJob(files: readonly string[], { env }: Part): Job {
   return { title: "tests without real peers", command, env: { ...UNIT_JIT, ...env }, kind: "unit" };
 }
 
-function realJob(file: string, { pattern, env }: Part): Job {
-  const flags = pattern === undefined ? [] : [`--test-name-pattern=${pattern}`];
+function realJob(file: string, { pattern, env }: Part, ...flags: string[]): Job {
+  if (pattern !== undefined) flags.push(`--test-name-pattern=${pattern}`);
   // Most files have no suite for old nats-servers. Any other pattern that matches nothing is a mistake.
   if (pattern === OLD_MARK) flags.push("--pass-with-no-tests");
   const job: Job = {

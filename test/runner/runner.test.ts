@@ -4,8 +4,10 @@ import { afterAll, describe, expect, test } from "bun:test";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Glob } from "bun";
+import { $, Glob } from "bun";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
+import { eventually } from "../lab/wait.ts";
+import { changesIn } from "./changes.ts";
 import { type Job, type JobOptions, type JobResult, runJob } from "./job.ts";
 import { type Plan, planOf } from "./parts.ts";
 import { summaryLines, totalsOf } from "./summary.ts";
@@ -21,17 +23,19 @@ const PASSES = `test("passes", () => {});`;
 
 let files = 0;
 
+function fileWith(text: string): string {
+  const path = join(dir, `${files++}.test.ts`);
+  writeFileSync(path, `${IMPORTS}\n${text}\n`);
+  return path;
+}
+
 /** Runs one test file for each text, as one job. */
 function run(
   texts: string | string[],
   options: Partial<JobOptions> = {},
   pattern?: string,
 ): Promise<JobResult> {
-  const paths = [texts].flat().map((text) => {
-    const path = join(dir, `${files++}.test.ts`);
-    writeFileSync(path, `${IMPORTS}\n${text}\n`);
-    return path;
-  });
+  const paths = [texts].flat().map(fileWith);
   const flags = pattern === undefined ? [] : [`--test-name-pattern=${pattern}`];
   const job: Job = {
     ...result("job").job,
@@ -80,6 +84,41 @@ describe("a job", () => {
   test("is killed, and fails, if it never ends", async () => {
     const ended = await run(`test("loops", () => { for (;;); });`, { timeoutMillis: 500 });
     expect(errorsOf(ended)).toEqual(["timed out after 0.5 s"]);
+  });
+});
+
+describe("no worker or server is left", () => {
+  /** Two files that start a server which ignores SIGTERM, record both process ids, and then do `next`. */
+  function busyJob(next: string) {
+    const pids = join(dir, `${files++}.pids`);
+    const text = `test("serves", async () => {
+      Bun.spawn(["sh", "-c", "trap '' TERM; echo $$ $PPID >> ${pids}; exec sleep 600"]);
+      while (!/(.+\\n){2}/.test(await Bun.file("${pids}").text().catch(() => ""))) await Bun.sleep(10);
+      ${next} });`;
+    const command = [process.execPath, "test", "--parallel=2", fileWith(text), fileWith(text)];
+    const living = () =>
+      `${Bun.spawnSync(["ps", "-o", "stat=", "-p", readFileSync(pids, "utf8").match(/\d+/g)!.join()]).stdout}`
+        .split("\n")
+        .filter((state) => /^[^Z]/.test(state));
+    return { job: { ...result("job").job, command }, living };
+  }
+
+  test("after a job has ended", async () => {
+    const { job, living } = busyJob("");
+    expect((await runJob(job, { env: {}, maySkip: true, timeoutMillis: 50_000 })).passed).toBe(2);
+    await eventually(() => expect(living()).toEqual([]));
+  });
+
+  test.each(["SIGINT", "SIGTERM", "SIGKILL"] as const)("after the runner has received %s", async (signal) => {
+    const { job, living } = busyJob("await new Promise(() => {});");
+    const script = `import { runJob } from "${import.meta.dir}/job.ts";
+      await runJob(${JSON.stringify(job)}, { env: {}, timeoutMillis: 50_000 });`;
+    await using runner = Bun.spawn([process.execPath, "-e", script], {
+      env: { ...process.env, TMPDIR: dir },
+    });
+    await eventually(() => expect(living()).toHaveLength(4));
+    runner.kill(signal);
+    await eventually(() => expect(living()).toEqual([]));
   });
 });
 
@@ -156,6 +195,43 @@ test("a whole run and the parts that run by name have each test file in exactly 
   const files = [...new Glob("test/**/*.test.ts").scanSync()].map((file) => `./${file}`);
   expect(files.length).toBeGreaterThan(100);
   expect(words.filter((word) => word.endsWith(".test.ts")).sort()).toEqual(files.sort());
+});
+
+test("the changed files are those that differ from main, and the few that use a changed helper", async () => {
+  const root = join(dir, "repository");
+  const write = (name: string, text = "// changed") => Bun.write(join(root, "test", `${name}.ts`), text);
+  const git = (...args: string[]) =>
+    $`git -c user.name=a -c user.email=a@example.com -c commit.gpgsign=false ${args}`.cwd(root).quiet();
+  for (const name of ["same.test", "committed.test", "deleted.test", "inner", "common"])
+    await write(name, "");
+  await write("outer", 'import {} from "./inner.ts";');
+  await write("a/user.test", 'import {} from "../outer.ts";');
+  for (let i = 0; i < 6; i++) await write(`${i}.test`, 'import {} from "./common.ts";');
+  expect(changesIn(root)).toEqual({ files: [], notes: [expect.stringContaining("without git")] });
+
+  for (const line of ["init -b main", "add .", "commit -m first", "switch -c topic"])
+    await git(...line.split(" "));
+  await write("committed.test");
+  await git("commit", "-am", "second");
+  rmSync(join(root, "test/deleted.test.ts"));
+  for (const name of ["inner", "common", "new.test"]) await write(name);
+  expect(changesIn(root)).toEqual({
+    files: ["test/committed.test.ts", "test/a/user.test.ts", "test/new.test.ts"],
+    notes: [expect.stringMatching(/common.ts.* 6 /)],
+  });
+
+  await git("branch", "-D", "main");
+  const { files, notes } = changesIn(root);
+  expect([files.length, notes[0]]).toEqual([2, expect.stringContaining("only uncommitted")]);
+});
+
+test("`check` runs each changed file whole, and says if it cannot, or if that takes long", () => {
+  const files = ["test/interop/delivery/delivery.test.ts", "test/packaging/pages.test.ts"];
+  const plan = planOf(["check"], "1/1", { files: [...files, "test/systemd/pairs.test.ts"], notes: [] });
+  const whole = files.map((title) => expect.objectContaining({ title, kind: "file" }));
+  expect(plan.real).toEqual(expect.arrayContaining(whole));
+  expect(plan.changed).toEqual({ unit: [], real: whole, alone: [] });
+  expect(plan.notes.join()).toMatch(/more than ten minutes.*bun run test systemd/);
 });
 
 test("CI allows no skip", () => {

@@ -4,6 +4,7 @@
 
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { whyNo } from "../skip.ts";
 import { debianRoot } from "../systemd/debian-root.ts";
 import { cachedTool, findTool, SOURCES, type Source } from "./find.ts";
 import {
@@ -26,6 +27,13 @@ import {
 
 const STEP_MILLIS = 900_000;
 const GO = Bun.which("go") ?? Bun.which("/usr/local/go/bin/go") ?? "go";
+
+/** The remedies for programs that Debian lacks, or has in too old a version. */
+const INSTALL: Readonly<Record<string, string>> = {
+  go: "there is no go; install it from https://go.dev/dl, or run: micromamba install -c conda-forge go",
+  micromamba: 'there is no micromamba; run: "$SHELL" <(curl -L https://micro.mamba.pm/install.sh)',
+  "apt-get": "this is not Debian or Ubuntu, so install it on the PATH yourself",
+};
 
 /** The newest release needs it. An older Go downloads it as a module. */
 const NEWEST_TOOLCHAIN = { GOTOOLCHAIN: "go1.27.3" };
@@ -184,6 +192,7 @@ function adopt(binary: string, target: string): void {
 
 /** Throws if the command is not installed, or with its last lines of output if it fails. */
 async function run(command: string[], cwd: string, env: Record<string, string> = {}): Promise<void> {
+  if (Bun.which(command[0]!) === null) throw new Error(INSTALL[command[0]!] ?? whyNo(command[0]!, null));
   const child = Bun.spawn(command, {
     cwd,
     env: { ...process.env, ...env },
@@ -212,6 +221,7 @@ async function inScratch(work: (scratch: string) => Promise<void>): Promise<void
   }
 }
 
-// Without a listener, Ctrl-C would end the process without the event "exit".
+// Without a listener, a signal would end the process without the event "exit".
 process.once("SIGINT", () => process.exit(130));
+process.once("SIGTERM", () => process.exit(143));
 await main(process.argv.slice(2));

@@ -6,6 +6,7 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { whyNo } from "../skip.ts";
 import { CACHE_DIR } from "./nats-server.ts";
 
 export const NATS_GO_VERSION = "1.55.0";
@@ -32,7 +33,7 @@ export function serviceCommand(library: Library): string[] {
 }
 
 export function whyNoLibrary(library: Library): string | undefined {
-  if (library === "nats.py" && Bun.which("python3") === null) return "there is no python3";
+  if (library === "nats.py" && Bun.which("python3") === null) return whyNo("python3", null);
   if (existsSync(library === "nats.go" ? GO_SERVICE : NATS_PY_DIR)) return undefined;
   return `there is no ${library}; run: bun test/lab/tools/fetch.ts ${library}`;
 }
