@@ -8,7 +8,7 @@ import { Control } from "../../src/appliance/control.ts";
 import { loadConfiguration } from "../../src/config/load.ts";
 import type { Loaded } from "../../src/config/read/read.ts";
 import { Log } from "../../src/lib/log.ts";
-import { until } from "../lab/wait.ts";
+import { eventually, until } from "../lab/wait.ts";
 
 const IDLE = {
   core: null,
@@ -42,7 +42,7 @@ test.concurrent("a reload for a changed password is repeated until it succeeds",
   const control = new Control(server, async () => loaded);
   control.watchSecrets(loaded);
   writeFileSync(secretFiles[0]!, "a new one");
-  await until("it is used", () => lines.includes("Reloaded configuration: no changes"), 40_000);
+  await eventually(() => expect(lines).toContain("Reloaded configuration: no changes"), 40_000);
   control.watchSecrets({ secretFiles: [] as readonly string[] } as Loaded);
   expect(lines.filter((line) => line.startsWith("Reload failed"))).toHaveLength(1);
   expect(control.reloadFailed).toBe(false);

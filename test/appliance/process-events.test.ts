@@ -60,7 +60,8 @@ test("a failed assertion ends the process, also in a socket handler", async () =
       socket.data = new Link(log.clock, socket);
       socket.data.attach(session, null);
     };
-    const handlers = { ...socketHandlers({ wake() {}, handshakeBudget: { endStep() {} } }), open };
+    const driver = { read: (link, chunk) => link.data(chunk), handshakeBudget: { endStep() {} } };
+    const handlers = { ...socketHandlers(driver), open };
     const server = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: handlers });
     const socket = { data() {}, open: (peer) => void peer.write("x") };
     await Bun.connect({ hostname: "127.0.0.1", port: server.port, socket });

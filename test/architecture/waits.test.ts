@@ -13,12 +13,18 @@ function openCalls(code: string): string[] {
   return names;
 }
 
-test("a test expects a line in the log of a process only inside eventually", () => {
+const CLAIMS = {
   // The log comes through a pipe, so a line can arrive after any other sign of the same event.
-  const logHasLine = /\bexpect\([^;\n]*\.log\)\.to(?:Contain|Match)\(/g;
+  "a line in the log of a process": /\bexpect\([^;\n]*\.log\)\.to(?:Contain|Match)\(/g,
+  // A server reviews its problems, and hears of those of other servers, only at intervals.
+  "a problem": /\bexpectProblem\(|\bexpect\(await problemsAt\(.*\)\.to(?:Contain|Match)/g,
+  "a status or a metric": /\bexpect\(await (?:status|superCluster|metrics)At\(.*\)\.to(?:Contain|Match)/g,
+};
+
+test.each(Object.entries(CLAIMS))("a test expects %s only inside eventually", (_, claim) => {
   const withProcesses = sourcesOf("test").filter(({ code }) => code.includes("guardProcesses()"));
   const singleReads = withProcesses.flatMap(({ path, code }) =>
-    [...code.matchAll(logHasLine)]
+    [...code.matchAll(claim)]
       .map(({ index }) => code.slice(0, index))
       .filter((before) => !openCalls(before).includes("eventually"))
       .map((before) => `${path}:${before.split("\n").length}`),

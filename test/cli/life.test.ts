@@ -155,13 +155,11 @@ describe("signals", () => {
     const file = join(dir, "isthmus.yaml");
     await Bun.write(file, JSON.stringify({ listen: "127.0.0.1:-1", log_file: log }));
     const child = Bun.spawn([process.execPath, MAIN, "-c", file], { stdin: "ignore" });
-    const said = (name: string, what: string) =>
-      existsSync(name) && readFileSync(name, "utf8").includes(what);
     try {
-      await until("Isthmus is ready", () => said(log, "Server is ready"));
+      await eventually(() => expect(readFileSync(log, "utf8")).toContain("Server is ready"));
       renameSync(log, `${log}.old`);
       child.kill("SIGUSR1");
-      await until("the new file is there", () => said(log, "File log re-opened"));
+      await eventually(() => expect(readFileSync(log, "utf8")).toContain("File log re-opened"));
       expect(readFileSync(log, "utf8")).not.toContain("Server is ready");
     } finally {
       child.kill("SIGTERM");
@@ -227,7 +225,7 @@ testUnless(whyNoLinux(), "a reload during the start follows it", async () => {
     const isHandled = () => /^SigCgt:.*[13579bdf]$/m.test(readFileSync(`/proc/${child.pid}/status`, "utf8"));
     await until("it handles SIGHUP", isHandled, 15_000);
     child.kill("SIGHUP");
-    await until("it has tried", () => /Reload(ed| failed)/.test(readFileSync(log, "utf8")), 15_000);
+    await eventually(() => expect(readFileSync(log, "utf8")).toMatch(/Reload(ed| failed)/), 15_000);
     expect(readFileSync(log, "utf8")).toMatch(/Server is ready[\s\S]*Reloaded configuration/);
   } finally {
     child.kill("SIGKILL");

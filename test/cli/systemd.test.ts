@@ -8,7 +8,7 @@ import { journalLine } from "../../src/appliance/log/journal.ts";
 import { ISTHMUS_COMMAND } from "../lab/member.ts";
 import { guardProcesses, ServerProcess } from "../lab/process.ts";
 import { testUnless, whyNo, whyNoLinux } from "../lab/skip.ts";
-import { eventually, rejectionOf, until } from "../lab/wait.ts";
+import { eventually, rejectionOf } from "../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -54,7 +54,7 @@ testUnless(why, "a server reports its start once, its state, and that it runs", 
   };
   await startServer(["env", `NOTIFY_SOCKET=@${dir}`, "WATCHDOG_USEC=20000"], settings);
   // At the usual interval, these would take longer than the time limit.
-  await until("the watchdog is fed", () => systemd.log.split("WATCHDOG=1\n").length > 50, 20_000);
+  await eventually(() => expect(systemd.log.split("WATCHDOG=1\n").length).toBeGreaterThan(50), 20_000);
   expect(systemd.log.match(/^READY=1$/gm)).toHaveLength(1);
   await eventually(() => expect(systemd.log).toMatch(/^STATUS=candidate, (?:not )?ready/m));
 });

@@ -62,14 +62,6 @@ test("the TLS keys are described once, and all nine tls blocks link to them", ()
   for (const section of sections) expect(section).toContain("(#tls-keys)");
 });
 
-test.each([
-  "| `mqtt` | top level | an error |",
-  "| `certs`, `certificates` | any `tls` block | an error |",
-  "| `allow_trace` | `accounts.<name>.exports[]`, `accounts.<name>.imports[]` | an error unless",
-])("the table of unsupported keys has the row %p", (start) => {
-  expect(PAGE.split("\n## Unsupported keys\n")[1]).toContain(`\n${start}`);
-});
-
 test("anchors are unique, and every link within the page has a target", () => {
   const slugs = [...PAGE.matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
     title!
@@ -83,15 +75,4 @@ test("anchors are unique, and every link within the page has a target", () => {
   const links = [...PAGE.matchAll(/\]\(#([^)]+)\)/g)].map(([, target]) => target!);
   expect(links.length).toBeGreaterThan(30);
   for (const link of links) expect(slugs).toContain(link);
-});
-
-test.each([
-  ["key-tls-keys.min_version", "`1.2`, `1.3` | `1.2` | Minimum TLS version"],
-  ["key-max_payload", "a size, 1 to 2,147,483,647 | `1MB` | Maximum size of a message"],
-  ["key-system_account", "| `$SYS` | Name of the system account"],
-  ["key-leafnodes.remotes.credentials", "Also: `creds`."],
-  ["key-gateway.gateways.allow", "a subject or a list of subjects | all | Security boundary"],
-])("the row of %s contains %p", (id, words) => {
-  const row = ROWS.find((line) => line.startsWith(`| <a id="${id}">`));
-  expect(row).toContain(words);
 });

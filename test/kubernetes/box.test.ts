@@ -134,14 +134,12 @@ async function underTraffic(count: number, act: () => Promise<unknown>): Promise
   try {
     await act();
     await orders.areComplete();
-    await until(`there are ${count} pods`, async () => (await boxes()).length === count, WAIT_MILLIS);
+    await eventually(async () => expect(await boxes()).toHaveLength(count), WAIT_MILLIS);
     for (const { name, restarts } of await boxes()) {
-      const isHealthy = async (): Promise<boolean> => {
+      await eventually(async () => {
         const { code, out } = await follow(STATUS!.replace("east-0", name));
-        if (code !== 0 || !HEALTHY.test(out)) throw new Error(out);
-        return true;
-      };
-      await until(`${name} has no problems`, isHealthy, WAIT_MILLIS);
+        expect([code, out]).toEqual([0, expect.stringMatching(HEALTHY)]);
+      }, WAIT_MILLIS);
       expect([name, restarts]).toEqual([name, 0]);
     }
   } catch (error) {
@@ -230,13 +228,13 @@ describeUnless(whyNoCluster() ?? whyNo(EXPORTER, findTool(EXPORTER)), "gateway b
     await underTraffic(2, async () => {
       values.setIn(["config", "cluster", "replicas"], 2);
       await deploy(NEXT_VERSION);
-      await until("the third box is gone", async () => (await boxes()).length === 2, WAIT_MILLIS);
+      await eventually(async () => expect(await boxes()).toHaveLength(2), WAIT_MILLIS);
     });
     expect(await boxes()).toEqual(before.slice(0, 2));
     for (const { name } of await boxes()) {
       // A box that is still remembered would become a problem later.
       const status = () => follow(STATUS!.replace("east-0", name));
-      await until("it has forgotten east-2", async () => !/east-2/.test((await status()).out), WAIT_MILLIS);
+      await eventually(async () => expect((await status()).out).not.toContain("east-2"), WAIT_MILLIS);
       expect(await logOf(name)).not.toMatch(PROBLEM);
     }
   });

@@ -200,7 +200,7 @@ describeUnless(whyNoCluster(), "tunnels in the pods of NATS's chart", () => {
     const freeze = ["busybox", "killall", "-STOP", "isthmus"];
     const restarts = async () => (await livesOf("west"))[0]!.restarts;
     expect(await cluster.kubectl("west", "exec", "nats-0", "-c", "nats", "--", ...freeze)).toEqual(SUCCESS);
-    await until("it restarts", async () => (await restarts())["isthmus"] === 1, WAIT_MILLIS);
+    await eventually(async () => expect(await restarts()).toMatchObject({ isthmus: 1 }), WAIT_MILLIS);
     await compressesAll();
     expect(await restarts()).toEqual({ isthmus: 1, nats: 0, reloader: 0 });
   });
@@ -213,7 +213,7 @@ describeUnless(whyNoCluster(), "tunnels in the pods of NATS's chart", () => {
       for (const [at, host] of GATEWAY_HOSTS.east.entries()) {
         const shown = () =>
           $`openssl s_client -connect ${cluster.hosts[host]}:7222 < /dev/null`.nothrow().text();
-        await until(`${host} shows it`, async () => (await shown()).includes(renewed), WAIT_MILLIS);
+        await eventually(async () => expect(await shown(), host).toContain(renewed), WAIT_MILLIS);
         const log = async () => (await cluster.kubectl("east", "logs", PODS[at]!, "-c", "nats")).out;
         await eventually(async () => expect(await log()).toMatch(/Reloaded server conf/), WAIT_MILLIS);
       }

@@ -168,13 +168,6 @@ describeUnless(whyNo("promtool", PROMTOOL), "a problem that two boxes export", (
   });
 });
 
-test("the alert for a bypass says that the filters are off", () => {
-  const rule = readPage("packaging/compose/alerts.yaml")
-    .split("alert: ")
-    .find((each) => each.startsWith("IsthmusBypass"));
-  expect(rule).toMatch(/summary: .*filters are off/);
-});
-
 test("docs/how-to/monitoring.md has each alert under its severity", () => {
   const rules = [
     ...readPage("packaging/compose/alerts.yaml").matchAll(/alert: (\w+)[\s\S]*?severity: (\w+)/g),

@@ -323,7 +323,7 @@ async function operatedCluster(secrets: string) {
   return JSON.stringify({ ...operator.config(), ...listeners }, null, 2);
 }
 
-const why = helm === undefined ? "there is no helm" : whyNoDeployment();
+const why = whyNo("helm", helm) ?? whyNoDeployment();
 testUnless(
   why,
   "with the guide's values, a service runs once, and messages cross after a server ended",

@@ -11,7 +11,7 @@ import { PRODUCT_VERSION } from "../../src/lib/version.ts";
 import { buildDashboard } from "../../src/monitoring/ui-build.ts";
 import { freePort } from "../lab/ports.ts";
 import { guardProcesses, ServerProcess } from "../lab/process.ts";
-import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
+import { describeUnless, testUnless, whyNo, whyNotOnPath } from "../lab/skip.ts";
 import { findTool } from "../lab/tools/find.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../lab/tools/nats-server.ts";
 import { collect, reaches, unique } from "../lab/traffic/messages.ts";
@@ -50,7 +50,8 @@ function contained(command: readonly string[], tmp?: string, options = "size=8m"
 }
 
 function whyNoContainer(): string | undefined {
-  if (Bun.which("unshare") === null || Bun.which("setpriv") === null) return "there is no unshare or setpriv";
+  const missing = whyNotOnPath("unshare", "setpriv");
+  if (missing !== undefined) return missing;
   const tried = Bun.spawnSync(contained(["sh", "-c", "! touch /tmp/x"]), { stderr: "pipe" });
   return tried.success ? undefined : `${tried.stderr}`.trim();
 }

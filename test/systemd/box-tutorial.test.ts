@@ -120,7 +120,7 @@ describeUnless(whyNoFleet, "the gateway box tutorial with Debian's nats-server:"
     await follow(rules!);
     await bootWith("isthmus", "gw-2.east");
     await follow(secondBox!);
-    const millis = /`pingInterval: (\d+)` and\s`timeout: (\d+)`/.exec(PAGE)!.slice(1);
+    const millis = /pingInterval: (\d+), timeout: (\d+)/.exec(PAGE)!.slice(1);
     const program = [process.execPath, join(REPO_ROOT, "test/lab/systemd/box-requests.ts"), ...millis];
     requests = await machines.start("requests", [...machines.onLan, ...program], /sending/);
     await isHealthy();

@@ -9,7 +9,7 @@ import { commandsFor, whyNoPages } from "../lab/page.ts";
 import { describeUnless, testUnless, whyNo } from "../lab/skip.ts";
 import { type Machine, Machines, whyNoMachines } from "../lab/systemd/machines.ts";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
-import { eventually, rejectionOf, until } from "../lab/wait.ts";
+import { eventually, rejectionOf } from "../lab/wait.ts";
 
 setDefaultTimeout(180_000);
 
@@ -193,9 +193,11 @@ describeUnless(why, "a pair, deployed as the guide says:", () => {
   /** The standby, then the active server. */
   async function byRole(): Promise<[Machine, Machine]> {
     const roles = () => Promise.all([first, second].map((each) => property(each, "StatusText")));
-    const isSettled = async () => `${(await roles()).sort()}` === "active, ready,standby, ready";
-    await until("one is active, and one the standby", isSettled, WAIT_MILLIS);
-    return (await roles())[0]!.startsWith("standby") ? [first, second] : [second, first];
+    return eventually(async () => {
+      const now = await roles();
+      expect(now.toSorted()).toEqual(["active, ready", "standby, ready"]);
+      return now[0]!.startsWith("standby") ? [first, second] : [second, first];
+    }, WAIT_MILLIS);
   }
 
   beforeAll(async () => {

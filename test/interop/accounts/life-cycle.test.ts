@@ -19,7 +19,7 @@ import { meshRegions } from "../../lab/topology/clusters.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { rejectionOf, until } from "../../lab/wait.ts";
+import { eventually, rejectionOf, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -122,7 +122,7 @@ for (const kind of ["isthmus", "2.15"] as const) {
       const { id } = (await links()).find(({ account }) => account === red.id)!;
       const admin = await login(world, "spoke", await operator.credentials(operator.system, "admin"));
       await admin.request("$SYS.REQ.CLAIMS.DELETE", operator.deletion(red.id), { timeout: 10_000 });
-      await until("the spoke closes the link", async () => (await links()).every((link) => link.id !== id));
+      await eventually(async () => expect((await links()).map((link) => link.id)).not.toContain(id));
     });
   });
 }

@@ -187,7 +187,7 @@ describe.each<Kind>(["isthmus", "2.15"])("%s with limits of an account", (kind) 
     });
     const hub = world.member("HUB");
     await eventually(() => expect(hub.log).toMatch(/maximum account active connections/i));
-    await until("the other is listed", async () => (await leafs(hub)).length > 0);
+    await eventually(async () => expect(await leafs(hub)).not.toBeEmpty());
     expect((await leafs(hub)).length).toBe(1);
     await comes("a");
   });

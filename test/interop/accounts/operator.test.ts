@@ -15,7 +15,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { testUnless } from "../../lab/skip.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach, collect } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -189,14 +189,11 @@ describe.each<Kind>(["isthmus", "2.15"])("%s in operator mode", (kind) => {
     };
     const first = await come();
     expect(await refusal(come())).not.toBe("");
-    const connections = await until("it is listed as closed", async () => {
-      const closed = await monitor<{ connections: { reason: string }[] }>(
-        world!.member("HUB"),
-        "connz?state=closed",
-      );
-      return closed.connections.length > 0 && closed.connections;
-    });
-    expect(connections.map(({ reason }) => reason)).toEqual(["Maximum Account Connections Exceeded"]);
+    await eventually(async () =>
+      expect(await monitor(world!.member("HUB"), "connz?state=closed")).toMatchObject({
+        connections: [{ reason: "Maximum Account Connections Exceeded" }],
+      }),
+    );
     await first.close();
     await until("there is room again", async () => (await refusal(come())) === "");
   });

@@ -1,7 +1,7 @@
 // An edge server with a cache resolver, behind a box that does not know an account yet. The edge waits for as
 // many responses as it knows servers, and it knows them from their statistics.
 
-import { setDefaultTimeout, test } from "bun:test";
+import { expect, setDefaultTimeout, test } from "bun:test";
 import { join } from "node:path";
 import { credsAuthenticator } from "@nats-io/transport-node";
 import { describeKind } from "../../lab/member.ts";
@@ -10,7 +10,7 @@ import { Operator } from "../../lab/operator.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -40,10 +40,9 @@ for (const kind of ["isthmus", "2.15"] as const) {
       };
       const admin = await login(system);
       const statsz = `$SYS.REQ.SERVER.${await idOf(world, "edge")}.STATSZ`;
-      await until("the edge knows all three servers", async () => {
-        const answer = await asked(admin, statsz);
-        return (answer as { statsz?: { active_servers: number } }).statsz?.active_servers === 3;
-      });
+      await eventually(async () =>
+        expect(await asked(admin, statsz)).toMatchObject({ statsz: { active_servers: 3 } }),
+      );
       await (await login(red)).flush();
     });
   });

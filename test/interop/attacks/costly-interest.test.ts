@@ -16,7 +16,7 @@ import { loginOf } from "../../lab/topology/description.ts";
 import { withGateways } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();
@@ -100,11 +100,10 @@ describeWith("a pair of sidecars with interest that is costly to match", ["2.15"
   }
 
   async function expectRefusalOf(who: string): Promise<void> {
-    const isListed = async (): Promise<boolean> => {
+    await eventually(async () => {
       const { problems = [] } = await monitor<{ problems?: Problem[] }>(active, "healthz?details=1");
-      return problems.some(({ reason }) => reason.includes(`${who} has reached max_match_cost`));
-    };
-    await until(`a problem names ${who}`, isListed);
+      expect(problems.map(({ reason }) => reason).join("\n")).toContain(`${who} has reached max_match_cost`);
+    });
   }
 
   /** New wildcards of both clusters work, and the same server is active. */

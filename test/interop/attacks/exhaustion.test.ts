@@ -331,11 +331,9 @@ describeUnless(
       await end();
       const garbage = attack.makesGarbage === true ? GARBAGE_MEBIBYTES : 0;
       expect(during.mebibytes - before.mebibytes).toBeLessThan(attack.mebibytesMax + garbage);
-      const isGivenBack = (): boolean => server!.readings().descriptors <= before.descriptors + 2;
-      await until("all descriptors are given back", isGivenBack, 20_000);
-      const isCollected = (): boolean =>
-        server!.readings().mebibytes - before.mebibytes < attack.mebibytesMax;
-      await until("the garbage of the attack is collected", isCollected, 20_000);
+      const growthOf = (what: "descriptors" | "mebibytes") => server!.readings()[what] - before[what];
+      await eventually(() => expect(growthOf("descriptors")).toBeLessThanOrEqual(2), 20_000);
+      await eventually(() => expect(growthOf("mebibytes")).toBeLessThan(attack.mebibytesMax), 20_000);
       await until("a new client is let in", async () => {
         (await Pinger.at(server!.ports.client, USER)).stop();
         return true;

@@ -147,9 +147,9 @@ test.each([
     await eventually(() => expect(logged()).toMatch(/rid:\d+ - .*closed/i));
     await allReach(...clients);
     for (const [side, link] of subscribers.entries()) {
-      await eventually(() => {
+      await until("the last subscription gets a message", () => {
         clients[1 - side]!.publish(`orders.of.side${side}.number${count - 1}`);
-        expect(link.frames.at(-1)?.verb).toBe("MSG");
+        return link.frames.at(-1)?.verb === "MSG";
       });
       link.close();
     }

@@ -9,7 +9,7 @@ import { describeUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -74,10 +74,7 @@ describeUnless(whyNoIsthmus(), "Isthmus between two regions whose monitoring por
     for (const socket of sockets) socket.destroy();
     await flow.intact();
     await attacked;
-    await until(
-      "monitoring answers again",
-      async () => (await fetch(`${isthmus.monitorUrl}/varz`)).status === 200,
-    );
+    await eventually(async () => expect((await fetch(`${isthmus.monitorUrl}/varz`)).status).toBe(200));
     expect((await memory()) - before).toBeLessThan(GROWTH_BYTES);
     expect(isthmus.log).not.toMatch(/Slow Consumer|panic|failed:/);
   }

@@ -149,8 +149,7 @@ describeWith("the budget of a region", ["2.15"], () => {
       await client.flush();
     }
     await until("the region's messages arrive", () => received === 40, WAIT_MILLIS);
-    const dropsOurs = async () => (await problemsOf(sidecar)).includes('"losses"');
-    await until("our messages are dropped and counted", dropsOurs, WAIT_MILLIS);
+    await eventually(async () => expect(await problemsOf(sidecar)).toContain('"losses"'), WAIT_MILLIS);
     expect(peakMebibytes(sidecar) - before).toBeLessThan(GROWTH_MEBIBYTES_MAX);
   });
 

@@ -9,7 +9,7 @@ import { replyOf } from "../../lab/raw/gateway-frames.ts";
 import { addConsumer, addStream, BOTH, fileOf, TRUSTING } from "../../lab/scenarios/stream-recipe.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
 import { collect, serve } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { HostileRegion } from "./hostile-region.ts";
 
 setDefaultTimeout(90_000);
@@ -60,11 +60,11 @@ describeWith("a hostile region", ["isthmus", "2.15"], () => {
     const { calls, stateOf, jobs } = await attacked(TRUSTING, {});
     attackConsumers();
     await until("the service is called", () => calls.length > 0);
-    await until("the job is gone", async () => (await jobs()) === 0);
+    await eventually(async () => expect(await jobs()).toBe(0));
     const [, name] = /"stream_name":"PRIVATE","name":"(.*?)"/.exec(vendor.text)!;
     const [subject] = /\$JS\.M\.\w+/.exec(vendor.text)!;
     vendor.publish(subject, `${ack(`ORDERS.${name}`, 2)}@orders.forged`, "forged");
-    await until("the mirror has it", async () => "orders.forged" in (await stateOf("BACKUP")).subjects!);
+    await eventually(async () => expect((await stateOf("BACKUP")).subjects).toContainKey("orders.forged"));
   });
 
   test("sends nothing outside the lists for an untrusted one, and learns nothing outside them", async () => {
@@ -170,7 +170,7 @@ describeWith("a hostile region", ["isthmus", "2.15"], () => {
     const deliver = await copying(east, { name: "COPY", storage: "memory", max_bytes: 1_000, mirror });
     deliver(1, "prices.a");
     deliver(1_000_000, "prices.b");
-    await until("they are recorded", async () => (await stateOf("COPY")).num_deleted === 999_998);
+    await eventually(async () => expect((await stateOf("COPY")).num_deleted).toBe(999_998));
   });
 
   test("reveals and deletes no other subject of a stream that it publishes to", async () => {

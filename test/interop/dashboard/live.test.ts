@@ -60,9 +60,9 @@ describeInBrowser("the dashboard", () => {
     test("shows connected regions and leaf nodes with their message rates", async () => {
       for (const name of ["virginia", "singapore", "edge-hamburg"]) {
         await card(name).getByText("Connected").waitFor();
-        await until(`${name} has a rate`, async () => {
+        await eventually(async () => {
           const text = await card(name).locator(".flow-in").textContent();
-          return figure(/in\s*([\d.]+\s?[kM]?)/.exec(text ?? "")?.[1] ?? "0") > 0;
+          expect(figure(/in\s*([\d.]+\s?[kM]?)/.exec(text ?? "")?.[1] ?? "0"), name).toBeGreaterThan(0);
         });
       }
       await page.getByRole("status").getByText("No known problems").waitFor();
@@ -76,9 +76,10 @@ describeInBrowser("the dashboard", () => {
     test("opens every tab without errors, warnings or violations of the content security policy", async () => {
       for (const tab of TABS) {
         await open(tab);
-        await until(`${tab} shows something`, async () => {
+        await eventually(async () => {
           const text = await page.getByRole("tabpanel").textContent();
-          return text !== null && text.length > 40 && !text.includes("Reading");
+          expect(text?.length, tab).toBeGreaterThan(40);
+          expect(text).not.toContain("Reading");
         });
       }
       expect(watched.complaints).toEqual([]);
@@ -90,9 +91,9 @@ describeInBrowser("the dashboard", () => {
       const before = figure((await sent.textContent()) ?? "");
       await eventually(async () => expect(figure((await sent.textContent()) ?? "")).toBeGreaterThan(before));
       regions.quiet();
-      await until("it is the endpoint's", async () => {
+      await eventually(async () => {
         const { out_msgs, out_bytes } = (await outbound(regions.isthmus, "virginia"))!;
-        return (await sent.textContent()) === `${count(out_msgs)} messages, ${bytes(out_bytes)}`;
+        expect(await sent.textContent()).toBe(`${count(out_msgs)} messages, ${bytes(out_bytes)}`);
       });
       const rows = page.getByRole("table", { name: "Accounts of virginia" }).getByRole("row");
       await rows.filter({ hasText: "ORDERS" }).locator(".mode-name").click();
@@ -108,9 +109,9 @@ describeInBrowser("the dashboard", () => {
       await open("Clients");
       await page.getByRole("table", { name: "Clients" }).getByText("billing-api").waitFor();
       await page.getByRole("button", { name: "Messages from" }).click();
-      await until("clients are sorted by what they sent", async () => {
-        return (await page.locator("tbody tr").first().textContent())?.includes("orders-api");
-      });
+      await eventually(async () =>
+        expect(await page.locator("tbody tr").first().textContent()).toContain("orders-api"),
+      );
       await open("Interest");
       await page.getByLabel("Region or leaf node").selectOption("gateway:virginia");
       await page.getByLabel("Account", { exact: true }).fill("ORDERS");
@@ -133,9 +134,9 @@ describeInBrowser("the dashboard", () => {
       });
       await page.getByRole("list", { name: "Problems" }).getByText("not connected to virginia").waitFor();
       await open("Timeline");
-      const event = (kind: string) =>
-        page.locator(`.event[data-kind="${kind}"]`).filter({ hasText: "virginia" });
-      await event("closed").first().waitFor();
+      const event = (kind: string, hasText = "region down: virginia") =>
+        page.locator(`.event[data-kind="${kind}"]`).filter({ hasText });
+      await event("closed", "virginia").first().waitFor();
       await event("problem").waitFor();
       await virginia.start();
       await regions.world.gatewayLinked("frankfurt", "virginia");

@@ -46,12 +46,13 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
     return Object.values(outbound_gateways!["west/1"]!.usage.months).at(-1)!.wire_bytes;
   };
   async function settled(): Promise<void> {
-    const isWell = async (name: string) => {
-      const { regions, problems } = await statusOf(name);
-      const east = regions.find((region) => region.name === "east")!.report;
-      return east?.standbys === 1 && regions.every(({ report }) => report?.active) && problems.length === 0;
-    };
-    for (const name of SERVERS) await until(`${name} has no problem`, () => isWell(name), WAIT_MILLIS);
+    for (const name of SERVERS)
+      await eventually(async () => {
+        const { regions, problems } = await statusOf(name);
+        expect(problems, name).toEqual([]);
+        expect(regions.find((region) => region.name === "east")!.report?.standbys, name).toBe(1);
+        for (const { report } of regions) expect(report?.active, name).toBeTruthy();
+      }, WAIT_MILLIS);
   }
 
   beforeAll(async () => {
@@ -101,12 +102,11 @@ describeWith("lost messages", ["isthmus", "2.15"], () => {
     await settled();
     const ofEast = async (at: string) =>
       (await lossesAt(at)).filter(({ region, about }) => region === "east" && about === "west");
-    const agree = async () => {
+    await eventually(async () => {
       const all = await Promise.all([name, other, "west/1"].map(ofEast));
       loss = all[0]![0]!;
-      return all.every((each) => each.length === 1 && each[0]!.end === loss.end);
-    };
-    await until("all servers have the record", agree, WAIT_MILLIS);
+      for (const each of all) expect(each.map(({ end }) => end)).toEqual([loss?.end]);
+    }, WAIT_MILLIS);
     await eventually(async () => {
       const ofWest = (await lossesAt("west/1")).find(({ region }) => region === "west");
       const causes = expect.arrayContaining(["disconnect", "closed"]);

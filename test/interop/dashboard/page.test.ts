@@ -33,7 +33,7 @@ function serve(instance: MonitoredInstance, basePath = ""): string {
   // A running server counts its edge servers once a second.
   instance.core.knownServers.tick(instance.now);
   server = new MonitorServer(instance.source);
-  server.open({ clear: { host: "127.0.0.1", port: 0 }, secure: null, basePath });
+  server.stage({ clear: { host: "127.0.0.1", port: 0 }, secure: null, basePath }).use();
   return `http://127.0.0.1:${server.port}${basePath}/ui/`;
 }
 
@@ -281,7 +281,7 @@ describeInBrowser("the page", () => {
     expect(await page.locator(".card").count()).toBe(3);
     await page.getByRole("status").getByText("State unknown").waitFor();
     server = new MonitorServer(instance.source);
-    server.open({ clear: { host: "127.0.0.1", port }, secure: null, basePath: "" });
+    server.stage({ clear: { host: "127.0.0.1", port }, secure: null, basePath: "" }).use();
     await page.getByText("does not respond").waitFor({ state: "detached", timeout: 15_000 });
   });
 

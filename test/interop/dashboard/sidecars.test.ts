@@ -51,11 +51,8 @@ describeInBrowser("the dashboard", () => {
     beforeAll(async () => {
       world = await sidecarsUp(Array.from({ length: 10 }, (_, i) => `T${100 + i}`));
       const [here, there] = await clientsAt(world, "frankfurt-nats", "singapore-nats");
-      const isIdle = async () => {
-        expect(findingsOf(await ask<Statusz>("statusz"))).toEqual([]);
-        return true;
-      };
-      await until("all is connected", isIdle, WAIT_MILLIS);
+      const expectIdle = async () => expect(findingsOf(await ask<Statusz>("statusz"))).toEqual([]);
+      await eventually(expectIdle, WAIT_MILLIS);
       const isActive = async () =>
         (await ask<Statusz>("statusz")).regions[0]!.report!.active === "frankfurt/1";
       // On a busy machine, the servers may have changed roles by themselves.
@@ -71,7 +68,7 @@ describeInBrowser("the dashboard", () => {
       earlier = (await ask<Eventz>("eventz")).events;
       const log = server().logFromNow();
       await until("the standby takes over", () => yields("frankfurt/1"), WAIT_MILLIS);
-      await until("all is connected again", isIdle, WAIT_MILLIS);
+      await eventually(expectIdle, WAIT_MILLIS);
       // A server that dies before the cluster has spread its presence subscriptions counts as silent.
       await Promise.all([reaches(here!, there!), reaches(there!, here!)]);
       await world.member("frankfurt/2").kill();
@@ -109,13 +106,13 @@ describeInBrowser("the dashboard", () => {
     test("lists the problems of /statusz, and says what it cannot know", async () => {
       const { page } = watched;
       const rows = page.getByRole("list", { name: "Problems" }).getByRole("listitem");
-      await until("both lists are equal", async () => {
+      await eventually(async () => {
         const [{ problems }, texts] = [await ask<Statusz>("statusz"), await rows.allTextContents()];
-        const isShown = problems.every(({ region, reason, remedy }, i) =>
-          [region, reason, remedy].every((text) => texts[i]?.includes(text)),
-        );
+        for (const [i, { region, reason, remedy }] of problems.entries())
+          for (const text of [region, reason, remedy]) expect(texts[i]).toContain(text);
         const summary = await page.getByRole("status").first().textContent();
-        return isShown && summary!.startsWith(`${texts.length} problems, `) && /\d notices?$/.test(summary!);
+        expect(summary).toStartWith(`${texts.length} problems, `);
+        expect(summary).toMatch(/\d notices?$/);
       });
       await page.getByRole("list", { name: "Notices" }).getByText("there is no standby").waitFor();
       await rows.filter({ hasText: "T105" }).getByText(/Auth/).waitFor();

@@ -53,7 +53,7 @@ describeInBrowser("the traffic page", () => {
 
   const open = (instance: MonitoredInstance, route: string, options: BrowserContextOptions = {}) => {
     server = new MonitorServer(instance.source);
-    server.open({ clear: { host: "127.0.0.1", port: 0 }, secure: null, basePath: "" });
+    server.stage({ clear: { host: "127.0.0.1", port: 0 }, secure: null, basePath: "" }).use();
     return openPage(browser, `http://127.0.0.1:${server.port}/ui/#/${route}`, options);
   };
   const rows = (page: Page, panel: string) => page.getByRole("region", { name: panel }).locator("tbody tr");

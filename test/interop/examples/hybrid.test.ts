@@ -9,7 +9,7 @@ import { leafs, leafsTo } from "../../lab/monitoring/leafz.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { collect, publishNumbers, reaches, unique } from "../../lab/traffic/messages.ts";
-import { eventually, until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 import { PatternWorld } from "./pattern-world.ts";
 
 setDefaultTimeout(60_000);
@@ -101,9 +101,9 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "the pattern hybrid", () => 
     const stays = cluster.find((member) => member !== victim)!;
     const [west, edge, east] = await clientsOf(world, ["west", "edge-1", stays.name]);
     await victim.kill();
-    await until("Isthmus has another hub", async () => {
+    await eventually(async () => {
       const [now] = await leafsTo(isthmus, cluster);
-      return now !== undefined && now.name !== victim.name;
+      expect(now?.name ?? victim.name).not.toBe(victim.name);
     });
     for (const client of [west!, edge!]) {
       await reaches(client, east!);

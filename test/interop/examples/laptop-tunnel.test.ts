@@ -61,12 +61,11 @@ testUnless(whyMissing("2.15") ?? whyNoLinux(), "the tunnel tutorial works on one
   expect(await outputOf(bench!)).toMatch(
     /^(?:OK: each message arrived once and in order|FAILED: rate not reached)\.$/m,
   );
-  await until("the tunnel reports the traffic", async () => {
+  await eventually(async () => {
     const [state, subjects] = [await outputOf(status!), await outputOf(traffic!)];
     expect(state).toStartWith("no problems in 2 regions and 2 servers");
     expect(state).toMatch(/^east → west .* [1-9]\d? %/m);
     expect(subjects).toMatch(/SHOP.*isthmus\.bench/);
-    return true;
   });
 
   for (const each of [...servers, ...tunnels]) {

@@ -10,7 +10,7 @@ import { freePort } from "../../lab/ports.ts";
 import { guardProcesses, ServerProcess } from "../../lab/process.ts";
 import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { rejectionOf, until } from "../../lab/wait.ts";
+import { eventually, rejectionOf } from "../../lab/wait.ts";
 import {
   listensOn,
   PATTERNS_DIR,
@@ -121,9 +121,10 @@ describeWith("the script that starts a pattern", HAS_STAND_IN ? ["2.15"] : ["ist
       ready: /running, until Ctrl-C/,
     });
     try {
-      await until("both ends list the three leaf node connections", async () => {
+      await eventually(async () => {
         const counts = await Promise.all(monitors.map(leafCount));
-        return counts.reduce((sum, count) => sum + count, 0) === 6;
+        // Both ends list each of the three leaf node connections.
+        expect(counts.reduce((sum, count) => sum + count, 0)).toBe(6);
       });
     } finally {
       // The servers stop when the script exits, so it must always be stopped.

@@ -16,7 +16,7 @@ import { usePair } from "../../lab/scenarios/pair/suite.ts";
 import { accountsOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach, serve, unique } from "../../lab/traffic/messages.ts";
-import { DEADLINE_MILLIS, until } from "../../lab/wait.ts";
+import { DEADLINE_MILLIS, eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -135,11 +135,9 @@ describeWith("a sidecar beside two nats-servers", ["2.15"], () => {
     await allReach(home, away);
     for (let i = 0; i < ENOUGH; i++)
       await away.request("service", "", { noMux: true, reply: `response.${i}`, timeout: 5_000 });
-    await until("the routes have no reply subject", async () => {
-      const pages = await Promise.all(
-        world.members("EAST").map((hub) => monitor<object>(hub, "routez?subs=1")),
-      );
-      return !JSON.stringify(pages).includes("response.");
+    await eventually(async () => {
+      for (const hub of world.members("EAST"))
+        expect(JSON.stringify(await monitor(hub, "routez?subs=1"))).not.toContain("response.");
     });
   });
 });

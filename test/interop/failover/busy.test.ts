@@ -16,7 +16,7 @@ import { seededBytes } from "../../lab/seed.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { whyMissing } from "../../lab/tools/nats-server.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -77,7 +77,7 @@ describeUnless(
         const outcome = await busy.run(step);
         expect(outcome).toMatchObject({ changes: 1, duplicated: 0, loops: [] });
         logins.push(outcome.cost.connections);
-        if (step === YIELD) await until("the standby has no interest", () => hasNoInterest(busy));
+        if (step === YIELD) await eventually(() => expectNoInterest(busy));
         else expect(outcome.cost.hasStoodDown).toBe(false);
       }
       // A stall of 150 ms in a yield rightly makes the new active server fence the remaining accounts, so
@@ -88,10 +88,10 @@ describeUnless(
   },
 );
 
-/** Whether the cluster has no subscription of the standby. */
-async function hasNoInterest({ world, standby }: Pair): Promise<boolean> {
+/** Expects that the cluster has no subscription of the standby. */
+async function expectNoInterest({ world, standby }: Pair): Promise<void> {
   type Leafz = { leafs: { name: string; subscriptions: number }[] | null };
   const pages = await Promise.all(world.members("EAST").map((hub) => monitor<Leafz>(hub, "leafz")));
   const own = pages.flatMap(({ leafs }) => leafs ?? []).filter(({ name }) => name === standby.name);
-  return own.length > 0 && own.every(({ subscriptions }) => subscriptions === 0);
+  expect([...new Set(own.map(({ subscriptions }) => subscriptions))]).toEqual([0]);
 }

@@ -14,7 +14,7 @@ import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
 import { withGateways, withName, withRemotes } from "../../lab/topology/sidecars.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { eventually, until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -58,7 +58,10 @@ describeWith("two servers beside one cluster", ["2.15"], () => {
     await eventually(() => expect(later.log).toMatch(staysOut));
     active.process.signal("SIGSTOP");
     try {
-      await until("it is healthy", async () => (await fetch(`${later.monitorUrl}/healthz`)).ok, 20_000);
+      await eventually(
+        async () => expect((await fetch(`${later.monitorUrl}/healthz`)).status).toBe(200),
+        20_000,
+      );
       await allReach(await client("WEST"), await client("EAST"));
     } finally {
       active.process.signal("SIGCONT");

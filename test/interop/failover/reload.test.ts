@@ -13,7 +13,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeWith, useWorld } from "../../lab/topology/sides.ts";
 import { underTraffic } from "../../lab/traffic/flow.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
-import { eventually, until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -74,14 +74,15 @@ async function reload(name: string): Promise<number> {
 
 /** Waits until both servers agree that nothing is missing. */
 function roles(): Promise<{ active: string; standby: string }> {
-  return until("east has an active server and a standby", async () => {
+  return eventually(async () => {
     const states = await Promise.all(NAMES.map(stateOf));
-    const isWell = states.every(({ gateways, region }) => {
+    for (const { gateways, region } of states) {
       const seen = region.servers.flatMap(({ role, missing }) => [role, ...missing]);
-      return gateways.includes("west") && seen.sort().join() === "active,standby";
-    });
+      expect(gateways).toContain("west");
+      expect(seen.sort()).toEqual(["active", "standby"]);
+    }
     const { active } = states[0]!.region;
-    return isWell && { active, standby: NAMES.find((name) => name !== active)! };
+    return { active, standby: NAMES.find((name) => name !== active)! };
   });
 }
 
@@ -219,7 +220,7 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
       for (const name of NAMES)
         await edit(name, ({ gateway }) => gateway.gateways.push({ ...entry("north"), deny: "f" }));
       await reload(standby);
-      await until("it has north", async () => (await stateOf(standby)).gateways.includes("north"));
+      await eventually(async () => expect((await stateOf(standby)).gateways).toContain("north"));
       await Bun.sleep(1_500);
       await reload(active);
       const secrets = await collect(north, "secret");
@@ -247,9 +248,9 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
       await edit(name, ({ gateway }) => gateway.gateways.pop());
     }
     const servers = async () => (await stateOf("east/1")).region.servers;
-    await until("both are missing it", async () =>
-      (await servers()).every(({ missing }) => missing.join() === "north"),
-    );
+    await eventually(async () => {
+      for (const { missing } of await servers()) expect(missing).toEqual(["north"]);
+    });
     await roll();
   });
 

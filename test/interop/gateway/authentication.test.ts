@@ -13,7 +13,7 @@ import { meshRegions, startRegions } from "../../lab/topology/clusters.ts";
 import { againstPeers, DIRECTIONS, type PeerSpec } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -159,12 +159,11 @@ describeUnless(noCertificates, "gateways with TLS", () => {
 
 /** Neither side has a connection to or from the other, except while a new attempt is refused. */
 async function expectApart(regions: World): Promise<void> {
-  await until("both are apart", async () => {
+  await eventually(async () => {
     for (const [from, to] of DIRECTIONS) {
-      if ((await outbound(regions.member(from), to)) !== undefined) return false;
-      if ((await inbound(regions.member(to), from)).length > 0) return false;
+      expect(await outbound(regions.member(from), to)).toBeUndefined();
+      expect(await inbound(regions.member(to), from)).toEqual([]);
     }
-    return true;
   });
 }
 

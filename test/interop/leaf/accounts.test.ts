@@ -8,7 +8,7 @@ import type { Frame } from "../../lab/raw/gateway-frames.ts";
 import { acrossLeafs, mixed, newest } from "../../lab/topology/leaf-sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach, collect, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -198,7 +198,8 @@ async function refusedTwice(refusing: World, name: string): Promise<void> {
   await until("the spoke is refused twice", () => refusals(refusing, name).length >= 2);
   const [first, second] = refusing.tap("HUB").connections.filter(({ dialer }) => dialer === name);
   expect(second!.openedAt - first!.openedAt).toBeGreaterThan(500);
-  expect(await leafs(refusing.member(name))).toEqual([]);
+  // The spoke gets INFO before the refusal, so it may list the link for a moment.
+  await eventually(async () => expect(await leafs(refusing.member(name))).toEqual([]));
   expect(await leafsTo(refusing.member("HUB"), [refusing.member(name)])).toEqual([]);
 }
 

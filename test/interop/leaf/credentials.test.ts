@@ -127,7 +127,8 @@ acrossLeafs((pair) => {
     for (const name of ["LATE", "STRANGE"]) {
       await until(`${name} is refused twice`, () => errorsTo(world!, name).length >= 2);
       expect(errorsTo(world, name)[0]).toBe("-ERR 'Authorization Violation'");
-      expect(await leafs(world.member(name))).toEqual([]);
+      // The spoke gets INFO before the refusal, so it may list the link for a moment.
+      await eventually(async () => expect(await leafs(world!.member(name))).toEqual([]));
     }
     expect((await leafs(world.member("HUB"))).map((leaf) => leaf.account)).toEqual([account.id]);
     await allReach(await world.client("GOOD"), await hubClient());
@@ -167,7 +168,7 @@ acrossLeafs((pair) => {
     await until("one is refused", () => refused().length > 0);
     expect(errorsTo(world, refused()[0]!)[0]).toBe("-ERR 'maximum account active connections exceeded'");
     expect(refused().length).toBe(1);
-    await until("the other is listed", async () => (await leafs(world!.member("HUB"))).length > 0);
+    await eventually(async () => expect(await leafs(world!.member("HUB"))).not.toBeEmpty());
     expect((await leafs(world.member("HUB"))).length).toBe(1);
   });
 });

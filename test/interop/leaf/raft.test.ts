@@ -62,7 +62,10 @@ describeWith(
       for (const [i, client] of clients.entries()) {
         await hasMetaLeader(world.members(sides[i]!), client);
         const { streams } = await jetstreamManager(client, { timeout: 10_000 });
-        await streams.add({ name: sides[i]!, subjects: [`only.${sides[i]}`], num_replicas: 3 });
+        const stream = { name: sides[i]!, subjects: [`only.${sides[i]}`], num_replicas: 3 };
+        // The leader places replicas only on servers whose statistics it has received, which /jsz does not
+        // show.
+        await until("the stream is placed", () => streams.add(stream), ELECTION_MILLIS);
         expect(await streams.names().next()).toEqual([sides[i]!]);
       }
       await reaches(clients[0]!, clients[1]!);

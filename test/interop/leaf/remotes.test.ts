@@ -102,9 +102,9 @@ acrossLeafs(
       // twice this delay.
       world.tap("HUB").delay(120);
       world.tap("HUB").cut();
-      await until("the spoke compresses best", async () => {
+      await eventually(async () => {
         const [link] = await leafs(world!.member("SPOKE"));
-        return link?.compression === (pair.spoke === "isthmus" ? "s2_fast" : "s2_best");
+        expect(link?.compression).toBe(pair.spoke === "isthmus" ? "s2_fast" : "s2_best");
       });
       world.tap("HUB").delay(0);
       await carriesBothWays(await world.client("HUB"), await world.client("SPOKE"), bodiesOf(300));

@@ -11,7 +11,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -56,7 +56,7 @@ for (const [guest, host] of MEETINGS) {
         });
         for (const [i, door] of doors.entries())
           await until(`${accounts[i]} is dialed twice`, () => door.connections.length >= 2);
-        await until("the right one is linked", async () => (await leafs(world!.member("GUEST"))).length > 0);
+        await eventually(async () => expect(await leafs(world!.member("GUEST"))).not.toBeEmpty());
         const bound = (await leafs(world.member("GUEST"))).map(({ account }) => account);
         expect(bound).toEqual(["RIGHT"]);
         await allReach(await there.client("HOST"), await world.client("GUEST", { account: "RIGHT" }));

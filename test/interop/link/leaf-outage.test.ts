@@ -193,7 +193,7 @@ test("a leaf node that reaches only another server of the hub's cluster continue
   await reaches(hub, edge);
   expect(all.tap("HUB").connections).toHaveLength(1);
   all.tap("HUB").sever();
-  await until("it is connected again", async () => (await remoteOf(all)).state === "connected");
+  await eventually(async () => expect(await remoteOf(all)).toMatchObject({ state: "connected" }));
   await reaches(hub, edge);
   await reaches(edge, hub);
   await publishNumbers(hub, "news", 100);

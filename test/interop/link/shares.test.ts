@@ -4,13 +4,16 @@
 import { expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { LinkTap } from "../../lab/faults/link-tap.ts";
+import { narrow } from "../../lab/faults/packet-faults.ts";
 import { HAS_STAND_IN } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
+import { testUnless } from "../../lab/skip.ts";
 import { accountsOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach, collect, numbers, reaches, serve } from "../../lab/traffic/messages.ts";
+import { Wan, whyNoWan } from "../../lab/wan/wan.ts";
 
 setDefaultTimeout(90_000);
 guardProcesses();
@@ -78,6 +81,35 @@ describeWith("a flood on a slow link", ["isthmus", "2.15"], () => {
         await expectCallsToOvertake(await pairIn("ONE"), await pairIn(account));
       } finally {
         tap.close();
+      }
+    },
+  );
+
+  // Linux alone would accept 64 KiB, which are 65 of these messages.
+  testUnless(
+    whyNoWan(),
+    "to an edge server leaves little in the kernel for an alarm to wait for",
+    async () => {
+      await using wan = await Wan.open(100, "hub", "edge");
+      narrow(wan.sites.edge, 25_000, 200);
+      const link = { traffic_classes: [{ name: "alarms", subjects: ["alarms"], priority: 10 }] };
+      await using world = await World.up({
+        clusters: [
+          { name: "hub", kind: "isthmus", site: wan.sites.hub, leafnodes: { link, compression: "off" } },
+          { name: "edge", kind: "2.15", site: wan.sites.edge },
+        ],
+        links: [{ from: "edge", to: "hub" }],
+      });
+      const [hub, edge] = await world.clients(["hub", "edge"]);
+      const [feed, alarms] = [await collect(edge!, "feed"), await collect(edge!, "alarms")];
+      await reaches(hub!, edge!);
+      for (let count = 0; count < 400; count++) hub!.publish("feed", ".".repeat(1_000));
+      await feed.has(100, 30_000);
+      for (let count = 1; count <= 3; count++) {
+        const before = feed.count;
+        hub!.publish("alarms", "fire");
+        await alarms.has(count, 30_000);
+        expect(feed.count - before).toBeLessThan(40);
       }
     },
   );

@@ -155,7 +155,7 @@ describeUnless(missing, "on a packet network", () => {
 
     const block = what.includes("gateway") ? "gateway" : "leafnodes";
     await east.reload((config) => ({ ...config, [block]: { ...(config[block] as object), link: {} } }));
-    await until("more has arrived than the limit allows", () => rate() > 320 * KIB, 60_000);
+    await eventually(() => expect(rate()).toBeGreaterThan(320 * KIB), 60_000);
   });
 
   test.concurrent.each([
@@ -205,7 +205,7 @@ describeUnless(missing, "on a packet network", () => {
         await Bun.sleep(100);
       }
       repair();
-      await until("it is up", isUp, 40_000);
+      await eventually(async () => expect(await isUp(), east.log).toBe(true), 40_000);
       expect(await kindsOf(east)).not.toContain("no progress");
     },
   );

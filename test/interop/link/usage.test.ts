@@ -6,7 +6,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { meshRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -58,9 +58,7 @@ test("usage shows the bytes that each account sent to a nats-server, and their c
   };
   const sum = ({ days }: Usage, of: (sent: Sent) => number): number =>
     Object.values(days).reduce((total, sent) => total + of(sent), 0);
-  await until("all bytes are counted", async () => {
-    return sum((await shown()).usage, (sent) => sent.wire_bytes) === onTaps();
-  });
+  await eventually(async () => expect(sum((await shown()).usage, (sent) => sent.wire_bytes)).toBe(onTaps()));
   const { accounts } = await shown();
   const costs = ["SHOP", "LAB"].map((account) => {
     return sum(accounts.find(({ name }) => name === account)!.usage, (sent) => sent.cost);

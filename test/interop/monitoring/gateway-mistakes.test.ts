@@ -4,13 +4,15 @@
 
 import { afterAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { RegionProblem } from "../../../src/monitoring/api/shapes/statusz.ts";
+import { findingsOf } from "../../../src/monitoring/api/status.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { type JsonObject, type Member, whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
+import { statusAt } from "../../lab/monitoring/commands.ts";
 import { loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
-import { eventually, until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -60,10 +62,11 @@ async function startEast(deployment: "box" | "tunnel", url: string, keys: JsonOb
   });
 }
 
-async function entryOf({ monitorUrl }: Member, reason: RegExp): Promise<RegionProblem | undefined> {
-  const status = await (await fetch(`${monitorUrl}/statusz`)).json();
-  const { problems, notices = [] } = status as { problems: RegionProblem[]; notices?: RegionProblem[] };
-  return [...problems, ...notices].find((entry) => reason.test(entry.reason));
+/** Expects that the status now has an entry with this reason, and returns it. */
+async function expectEntry(server: Member, reason: RegExp): Promise<RegionProblem> {
+  const entries = findingsOf(await statusAt(server));
+  expect(entries).toContainEqual(expect.objectContaining({ reason: expect.stringMatching(reason) }));
+  return entries.find((entry) => reason.test(entry.reason))!;
 }
 
 describeUnless(whyNoIsthmus() ?? whyNoCertificates() ?? whyAbsent("2.15"), "the status", () => {
@@ -76,8 +79,8 @@ describeUnless(whyNoIsthmus() ?? whyNoCertificates() ?? whyAbsent("2.15"), "the 
       const east = await startEast(deployment, url, {
         tls: { ...tls, verify_cert_and_check_known_urls: true },
       });
-      const refusal = () => entryOf(east, /certificate matches no configured URL/);
-      expect(await until("the refusal is reported", refusal, 20_000)).toMatchObject({
+      const refusal = /certificate matches no configured URL/;
+      expect(await eventually(() => expectEntry(east, refusal), 20_000)).toMatchObject({
         kind: "server down",
         about: "a server of west",
         reason: expect.not.stringMatching(/localhost|second\.invalid/),
@@ -86,7 +89,10 @@ describeUnless(whyNoIsthmus() ?? whyNoCertificates() ?? whyAbsent("2.15"), "the 
       await east.reload((old) =>
         JSON.parse(JSON.stringify(old).replace(`"${url}"`, `"${url}","nats://second.invalid:7222"`)),
       );
-      await eventually(async () => expect(await refusal()).toBeUndefined(), 20_000);
+      await eventually(
+        async () => expect(JSON.stringify(findingsOf(await statusAt(east)))).not.toMatch(refusal),
+        20_000,
+      );
     },
   );
 
@@ -98,14 +104,14 @@ describeUnless(whyNoIsthmus() ?? whyNoCertificates() ?? whyAbsent("2.15"), "the 
         tls,
         authorization: { ...authorization, password: "wrong" },
       });
-      await until("the password is blamed", () => entryOf(east, /Authorization Violation/), 20_000);
+      await eventually(() => expectEntry(east, /Authorization Violation/), 20_000);
       // The URLs are dialed in random order, so it takes several rounds for the learned URL to come last.
       await eventually(
         () => expect(first.log.split("authentication error").length).toBeGreaterThan(8),
         40_000,
       );
       expect(east.log).not.toMatch(/Error connecting to gateway.*altnames/);
-      expect(await entryOf(east, /Authorization Violation/)).toMatchObject({
+      expect(await expectEntry(east, /Authorization Violation/)).toMatchObject({
         code: "Authentication Failure",
       });
     },
@@ -123,7 +129,7 @@ describeUnless(whyNoIsthmus() ?? whyNoCertificates() ?? whyAbsent("2.15"), "the 
     "of a %s without TLS suggests TLS if the peer waits %p s for a handshake",
     async (deployment, timeout) => {
       const east = await startEast(deployment, (await startWest(timeout)).url, {});
-      expect(await until("TLS is suggested", () => entryOf(east, /may require TLS/), 20_000)).toMatchObject({
+      expect(await eventually(() => expectEntry(east, /may require TLS/), 20_000)).toMatchObject({
         kind: "region down",
         remedy: expect.stringContaining("gateway.tls"),
       });

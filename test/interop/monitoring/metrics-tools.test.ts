@@ -38,7 +38,7 @@ function peopled(): string {
   instance.feed(inbound, "RMSG $G here 4\r\nfour\r\n");
   instance.now += 90_000;
   server = new MonitorServer(instance.source);
-  server.open({ clear: { host: "127.0.0.1", port: 0 }, secure: null, basePath: "" });
+  server.stage({ clear: { host: "127.0.0.1", port: 0 }, secure: null, basePath: "" }).use();
   return `http://127.0.0.1:${server.port}`;
 }
 

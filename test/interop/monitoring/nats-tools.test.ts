@@ -84,7 +84,7 @@ for (const kind of ["2.15", "isthmus"] as const)
       expect(await get("/varz").json()).toMatchObject({ server_name: "east-0", max_connections: 10 });
       writeFileSync(join(dir, "limits.conf"), "max_connections: 20\n");
       await signal("reload");
-      await until("it has reloaded", async () => (await get("/varz").json()).max_connections === 20);
+      await eventually(async () => expect(await get("/varz").json()).toMatchObject({ max_connections: 20 }));
     });
 
     test("stays in lame duck mode when SIGTERM follows the preStop hook", async () => {

@@ -5,7 +5,7 @@ import { type ExplanationLine, explanationOf } from "../../../src/monitoring/api
 import type { Explainz } from "../../../src/monitoring/api/shapes/explainz.ts";
 import type { Statusz } from "../../../src/monitoring/api/shapes/statusz.ts";
 import { findingsOf } from "../../../src/monitoring/api/status.ts";
-import { REPORT_FIELD, REPORT_PROBLEMS_MAX } from "../../../src/protocol/report.ts";
+import { REPORT_FIELD, REPORT_NAMES_MAX, REPORT_PROBLEMS_MAX } from "../../../src/protocol/report.ts";
 import { cut, gatewayCables } from "../../lab/faults/faults.ts";
 import type { JsonObject, Member } from "../../lab/member.ts";
 import { monitor } from "../../lab/monitoring/endpoints.ts";
@@ -200,8 +200,8 @@ describeWith("a region of nats-servers", ["isthmus", "2.15"], () => {
     });
     try {
       const regionsAt = async (name: string) => (await statusOf(world.member(name))).regions;
-      await until("east has a report", async () => (await regionsAt("east"))[2]?.report !== undefined);
-      await until("west has a report", async () => (await regionsAt("west"))[1]?.report !== undefined);
+      await eventually(async () => expect((await regionsAt("east"))[2]?.report).toBeDefined());
+      await eventually(async () => expect((await regionsAt("west"))[1]?.report).toBeDefined());
       const { regions } = await lists(world.member("east"), []);
       expect(regions[1]).toMatchObject({
         name: "north",
@@ -271,9 +271,9 @@ describeWith("a report", ["isthmus"], () => {
   });
 });
 
-describeWith("a sidecar with 1,000 accounts", ["isthmus", "2.15"], () => {
+describeWith("a sidecar with more accounts than a report names", ["isthmus", "2.15"], () => {
   test("reports its dead cluster as one entry, and explain knows it of the last account too", async () => {
-    const accounts = Array.from({ length: 1_000 }, (_, i) => `TENANT_${1_000 + i}`);
+    const accounts = Array.from({ length: 2 * REPORT_NAMES_MAX }, (_, i) => `TENANT_${1_000 + i}`);
     const world = await World.start({
       clusters: [
         { name: "WEST", kind: "2.15", accounts },
@@ -284,10 +284,10 @@ describeWith("a sidecar with 1,000 accounts", ["isthmus", "2.15"], () => {
     });
     try {
       const east = world.member("east");
-      const isUp = async () => (await statusOf(east)).regions[1]?.report?.accounts_up === 1_000;
-      await until("all accounts are connected", isUp, 60_000);
+      const accountsUp = async () => (await statusOf(east)).regions[1]?.report?.accounts_up;
+      await eventually(async () => expect(await accountsUp()).toBe(accounts.length), 60_000);
       await world.member("WEST").kill();
-      await lists(east, ["west! account down Dial Failed 1000 accounts"]);
+      await lists(east, [`west! account down Dial Failed ${accounts.length} accounts`]);
       await explains(east, accounts.at(-1)!, "orders.eu", /that region is disconnected from its cluster/);
     } finally {
       await world.close();

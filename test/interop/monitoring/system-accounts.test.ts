@@ -22,7 +22,7 @@ import { startRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { collect, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -101,9 +101,8 @@ for (const line of OLD_LINES) {
       await world.meshed();
       for (const at of ["ISTHMUS", "OLD"]) {
         const client = await world.client(at, { account: "SYS" });
-        await until(
-          "both answer",
-          async () => (await askedAll(client, "$SYS.REQ.SERVER.PING", 2)).size === 2,
+        await eventually(async () =>
+          expect((await askedAll(client, "$SYS.REQ.SERVER.PING", 2)).size).toBe(2),
         );
         for (const name of ["ISTHMUS", "OLD"]) {
           const id = await idOf(world, name);

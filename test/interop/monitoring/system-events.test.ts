@@ -21,8 +21,9 @@ interface Event extends Reply {
 describeWith("events of Isthmus and a nats-server 2.15", ["isthmus", "2.15"], () => {
   let world: World;
   beforeAll(async () => {
+    const top = { ...SYSTEM_ACCOUNTS.top, lame_duck_grace_period: "1s" };
     world = await meshRegions(
-      { name: "ISTHMUS", kind: "isthmus", ...SYSTEM_ACCOUNTS },
+      { name: "ISTHMUS", kind: "isthmus", ...SYSTEM_ACCOUNTS, top },
       { name: "EAST", kind: "2.15", ...SYSTEM_ACCOUNTS },
     );
   });
@@ -130,6 +131,8 @@ describeWith("events of Isthmus and a nats-server 2.15", ["isthmus", "2.15"], ()
       expect(ended.map(({ event }) => event.server.name).sort()).toEqual(["EAST1", "ISTHMUS1"]);
     });
 
+    // test/monitoring/system.test.ts has a local subscriber, in virtual time.
+    if (at === "ISTHMUS") return;
     test("STATSZ is sent periodically", async () => {
       const events = await listening(at, "$SYS.SERVER.*.STATSZ");
       const id = await idOf(world, "ISTHMUS");
@@ -159,7 +162,7 @@ describeWith("events of Isthmus and a nats-server 2.15", ["isthmus", "2.15"], ()
       await reaches(await world.client("ISTHMUS", { account: "SYS" }), client);
       if (how !== "LDM without a client") world.member("ISTHMUS").process.signal(how);
       else expect((await asked(client, `$SYS.REQ.SERVER.${id}.LDM`)).error).toBeUndefined();
-      // There is a grace period of ten seconds before the last client is disconnected.
+      // There is a grace period before the last client is disconnected.
       await until("Isthmus said that it goes", () => said.length === wanted.length, 20_000);
       expect(said).toEqual([...wanted]);
       await world.closeClients();

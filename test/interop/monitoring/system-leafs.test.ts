@@ -17,7 +17,7 @@ import { whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach, collect, reaches, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -47,10 +47,9 @@ for (const [hub, spoke] of [
     describe.each(["HUB", "SPOKE"])("requested at %s", (at) => {
       test("both servers answer", async () => {
         const client = await world.client(at, { account: "SYS" });
-        await until("both are heard", async () => {
-          const answers = await askedAll(client, "$SYS.REQ.SERVER.PING", 2);
-          return answers.size === 2;
-        });
+        await eventually(async () =>
+          expect((await askedAll(client, "$SYS.REQ.SERVER.PING", 2)).size).toBe(2),
+        );
         for (const name of ["HUB", "SPOKE"]) {
           const id = await idOf(world, name);
           expect((await asked(client, `$SYS.REQ.SERVER.${id}.VARZ`)).server.name).toBe(name);

@@ -18,7 +18,7 @@ import { meshRegions } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { eventually, until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -94,9 +94,9 @@ function together(world: () => World, at: string): void {
   });
 
   test("each server counts the others as active", async () => {
-    await until("all know of all", async () => {
+    await eventually(async () => {
       const list = JSON.parse(await run("server", "list", "--json")) as Listed[];
-      return list.length === 3 && list.every(({ statsz }) => statsz.active_servers === 3);
+      expect(list.map(({ statsz }) => statsz.active_servers)).toEqual([3, 3, 3]);
     });
   });
 
@@ -139,14 +139,11 @@ function together(world: () => World, at: string): void {
   test("server report accounts adds up the figures of all servers", async () => {
     await world().client("ISTHMUS", { account: "APP" });
     await world().client("WEST", { account: "APP" });
-    const report = await until("both clients are counted", async () => {
-      const all = JSON.parse(await run("server", "report", "accounts", "--json")) as {
-        account: string;
-        connections: number;
-      }[];
-      return all.find(({ account }) => account === "APP")?.connections === 2 ? all : undefined;
+    await eventually(async () => {
+      const report = JSON.parse(await run("server", "report", "accounts", "--json")) as { account: string }[];
+      expect(report.find(({ account }) => account === "APP")).toMatchObject({ connections: 2 });
+      expect(report.map(({ account }) => account)).toContain("SYS");
     });
-    expect(report.map(({ account }) => account)).toContain("SYS");
   });
 
   test("server report health, cpu and mem show all three servers as healthy", async () => {

@@ -17,7 +17,7 @@ import { withRemotes } from "../../lab/topology/sidecars.ts";
 import { type Sites, WanWorld, whyNoWanWorld } from "../../lab/topology/wan-world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { allReach, reaches } from "../../lab/traffic/messages.ts";
-import { eventually, until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 import type { Site } from "../../lab/wan/wan.ts";
 
 guardProcesses();
@@ -112,7 +112,10 @@ describeUnless(missing, "a region that only dials out", () => {
     await Promise.all(flows.map((flow) => flow.intact()));
     await reported();
     for (const { monitorUrl } of [sidecar, ...PAIR.map((name) => regions.world.member(name))])
-      await until("it is ready", async () => (await fetch(`${monitorUrl}/readyz?now=1`)).ok, 15_000);
+      await eventually(
+        async () => expect((await fetch(`${monitorUrl}/readyz?now=1`)).status).toBe(200),
+        15_000,
+      );
     const dial = `: >/dev/tcp/${regions.west.hostName}/${regions.world.member("WEST").ports.leaf}`;
     regions.west.run("timeout", "0.5", "bash", "-c", dial);
     expect(() => regions.east.run("timeout", "0.5", "bash", "-c", dial)).toThrow();
@@ -122,7 +125,7 @@ describeUnless(missing, "a region that only dials out", () => {
     const { east, west } = await clients();
     for (const [client, domain] of [[east, "west"] as const, [west[1]!, "east"] as const]) {
       const info = () => client.request(`$JS.${domain}.API.INFO`).then((m) => m.json<JsonObject>());
-      await until(`${domain} answers`, async () => (await info())["domain"] === domain, 20_000);
+      await eventually(async () => expect(await info()).toMatchObject({ domain }), 20_000);
     }
   }, 60_000);
 

@@ -102,12 +102,12 @@ describeUnless(whyNoIsthmus() ?? why, "listeners that change", () => {
     };
   }
 
-  /** Whether all dialing servers are connected. */
-  async function linked(): Promise<boolean> {
+  /** Expects that all dialing servers are connected. */
+  async function expectLinked(): Promise<void> {
     const [gatewayz, leafz] = await Promise.all([monitored("/gatewayz"), monitored("/leafz")]);
-    const { inbound_gateways: inbound, outbound_gateways: outbound } = gatewayz;
-    const isUp = (outbound?.["PEER"] as JsonObject | undefined)?.["state"] === "connected";
-    return isUp && inbound?.["PEER"] !== undefined && Number(leafz["leafnodes"]) === 2;
+    expect(gatewayz).toHaveProperty("outbound_gateways.PEER.state", "connected");
+    expect(gatewayz).toHaveProperty("inbound_gateways.PEER");
+    expect(leafz).toHaveProperty("leafnodes", 2);
   }
 
   /** What a new connection gets: the name in the certificate, "clear", or the reason why it failed. */
@@ -163,7 +163,7 @@ describeUnless(whyNoIsthmus() ?? why, "listeners that change", () => {
 
   test("TLS is switched on, changed and off at every listener, and connections that no longer comply are closed", async () => {
     const clear = await client(at.client);
-    await until("the links are up", linked);
+    await eventually(expectLinked);
     expect(await isthmus.reload(speaking(one))).toContain("Reloaded");
     await within("who speaks in clear is cut", clear.closed(), 5_000);
     await eventually(() => {
@@ -201,7 +201,7 @@ describeUnless(whyNoIsthmus() ?? why, "listeners that change", () => {
     expect(await met(at.https, peer, {}, REFUSAL_MILLIS)).toBe("refused");
     await client(at.client);
     await known.flush();
-    await until("the links are up again", linked);
+    await eventually(expectLinked);
   });
 
   test("WebSocket, monitoring, log and pid file are moved, added and removed without effects on other connections", async () => {
@@ -266,10 +266,7 @@ describeUnless(whyNoIsthmus() ?? why, "listeners that change", () => {
     const config = JSON.parse(readFileSync(file, "utf8")) as JsonObject;
     writeFileSync(file, JSON.stringify({ ...config, log_file: logFile }));
     isthmus.process.signal("SIGHUP");
-    await until(
-      "the file is written",
-      () => existsSync(logFile) && readFileSync(logFile, "utf8").includes("Reloaded"),
-    );
+    await eventually(() => expect(readFileSync(logFile, "utf8")).toContain("Reloaded"));
   }
 
   /** The status of the response to a WebSocket request; 0 without a response. */
@@ -338,7 +335,7 @@ describeUnless(whyNoIsthmus() ?? why, "listeners that change", () => {
     expect(own.info!.max_payload).toBe(1_048_576);
     const limits = { max_payload: 3_000, ping_interval: "1s", max_pending: "8MB", write_deadline: "3s" };
     expect(await isthmus.reload((config) => ({ ...config, ...limits }))).toContain("Reloaded");
-    await until("the client has heard of it", () => own.info!.max_payload === 3_000);
+    await eventually(() => expect(own.info!.max_payload).toBe(3_000));
     expect(() => own.publish("flow", new Uint8Array(3_001))).toThrow();
     await end();
   });

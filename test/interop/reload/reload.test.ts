@@ -117,7 +117,7 @@ describeUnless(whyNoIsthmus(), "Isthmus between two nats-servers", () => {
       withGateways(config, (all) => all.filter(({ name }) => name !== "C")),
     );
     expect(said).toContain("removed gateway.gateways[C]");
-    await until("C is gone", async () => !("C" in (await gatewayz(isthmus)).outbound_gateways));
+    await eventually(async () => expect((await gatewayz(isthmus)).outbound_gateways).not.toHaveProperty("C"));
     const from = world.member("C").log.length;
     await eventually(
       () => expect(world.member("C").log.slice(from)).toMatch(/Connection to gateway "A" rejected/),

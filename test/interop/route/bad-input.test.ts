@@ -65,14 +65,20 @@ describeWith(
         "give each server its own server_name",
       ])
         await eventually(() => expect(world.member("M", OWN).log).toContain(advice));
-      await until("the pool is complete", async () => (await routez()).routes.length >= POOL);
-      expect((await routez()).routes.map(({ remote_name }) => remote_name)).toEqual(Array(POOL).fill("M2"));
+      const names = await eventually(async () => {
+        const { routes } = await routez();
+        expect(routes.length).toBeGreaterThanOrEqual(POOL);
+        return routes.map(({ remote_name }) => remote_name);
+      });
+      expect(names).toEqual(Array(POOL).fill("M2"));
     });
 
     test("a server does not open a route to itself", async () => {
       const own = `127.0.0.1:${world.wiring.site("M").ports[OWN]!.route}`;
-      await until("it knows itself", async () =>
-        (await routez()).remotes.some(({ url, state }) => url === own && state === "itself"),
+      await eventually(async () =>
+        expect((await routez()).remotes).toContainEqual(
+          expect.objectContaining({ url: own, state: "itself" }),
+        ),
       );
     });
 
@@ -107,8 +113,10 @@ describeWith(
       await until("the pool is complete", async () => (await routez()).routes.length >= POOL);
       const log = world.member("M", OWN).logFromNow();
       const thaw = freeze(world.member("M", RIGHT));
-      await eventually(() => expect(log().split("closed: Stale Connection").length).toBeGreaterThan(POOL));
-      expect((await routez()).routes).toEqual([]);
+      await eventually(async () => {
+        expect(log().split("closed: Stale Connection").length).toBeGreaterThan(POOL);
+        expect((await routez()).routes).toEqual([]);
+      });
       thaw();
       await rightOnesReach();
     });

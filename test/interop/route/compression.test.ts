@@ -134,8 +134,8 @@ describeWith("three servers that dial each other", ["isthmus", "2.15"], () => {
       await allReach(
         ...(await Promise.all([0, 1, 2].map((index) => world.client("M", { index, account: ACCOUNT })))),
       );
-      await until("all routes are compressed", async () => {
-        return (await Promise.all(world.members().map(modeOf))).every((mode) => mode === "s2_fast");
+      await eventually(async () => {
+        for (const member of world.members()) expect(await modeOf(member)).toBe("s2_fast");
       });
     } finally {
       await world.close();
@@ -153,7 +153,7 @@ describeWith("two servers with the default compression mode", ["isthmus", "2.15"
         const cluster = settings["cluster"] as JsonObject;
         return { ...settings, cluster: { ...cluster, compression: "on" } };
       });
-      await until("both compress", async () => (await modes()).every((mode) => mode === "s2_fast"));
+      await eventually(async () => expect(await modes()).toEqual(["s2_fast", "s2_fast"]));
       await allReach(...clients);
     } finally {
       await close();

@@ -1,7 +1,7 @@
 // How the servers of a cluster find each other, what they tell clients and leaf nodes of it, and what happens
 // when one of them leaves.
 
-import { afterEach, setDefaultTimeout, test } from "bun:test";
+import { afterEach, expect, setDefaultTimeout, test } from "bun:test";
 import type { Kind } from "../../lab/member.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { connectRaw } from "../../lab/raw/raw-client.ts";
@@ -9,7 +9,7 @@ import { ACCOUNT, startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -37,10 +37,8 @@ describeWith("servers that know only the first one", ["isthmus", "2.15"], () => 
     const clients = await world.clients(["M"], { account: ACCOUNT });
     await allReach(...clients);
     const all = world.members("M").map(({ ports }) => `127.0.0.1:${ports.client}`);
-    const says = (index: number, addresses: readonly string[]): Promise<true> =>
-      until(`${index} tells ${addresses}`, async () => {
-        return `${await told(world, index)}` === `${addresses.toSorted()}`;
-      }) as Promise<true>;
+    const says = (index: number, addresses: readonly string[]) =>
+      eventually(async () => expect(await told(world, index)).toEqual(addresses.toSorted()));
     for (const index of kinds.keys()) await says(index, all);
     await world.member("M", 0).stop();
     for (const index of [1, 2]) await says(index, all.slice(1));

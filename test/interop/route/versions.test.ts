@@ -2,12 +2,13 @@
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { JsonObject, Kind } from "../../lab/member.ts";
+import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { ACCOUNT, startRouted } from "../../lab/topology/clusters.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import type { World } from "../../lab/topology/world.ts";
 import { allReach, collect, publishNumbers, unique } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -55,11 +56,9 @@ for (const [what, kind, cluster, own = {}] of PEERS) {
         expect((await client.request(`${subject}.ask`, "", { timeout: 10_000 })).string()).toBe("yes");
       // Interest ends everywhere too.
       for (const { client } of heard) await client.drain();
-      await until("Isthmus has no interest left", async () => {
-        const answer = await fetch(
-          `${world.member("M", 1).monitorUrl}/explainz?acc=${ACCOUNT}&subject=${subject}`,
-        );
-        return answer.ok && !(await answer.text()).includes('"rid"');
+      await eventually(async () => {
+        const explained = await monitor(world.member("M", 1), `explainz?acc=${ACCOUNT}&subject=${subject}`);
+        expect(JSON.stringify(explained)).not.toContain('"rid"');
       });
     });
   });

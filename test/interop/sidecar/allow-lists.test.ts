@@ -113,7 +113,7 @@ describeWith("allow lists without inboxes", ["isthmus", "2.15"], () => {
     const { name } = pair().world.member(to);
     const servers = () =>
       events.messages.map((each) => each.json<{ server: { name: string } }>().server.name);
-    await until(`${name} reports`, () => servers().includes(name));
+    await eventually(() => expect(servers()).toContain(name));
   });
 
   test("a region gets the allowed part of a wider subscription, also after a yield", async () => {

@@ -11,7 +11,7 @@ import { readPage, Stage, sectionOf, whyNoPages } from "../../lab/page.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, testUnless } from "../../lab/skip.ts";
 import { Collector, collect, unique } from "../../lab/traffic/messages.ts";
-import { DEADLINE_MILLIS, rejectionOf, until } from "../../lab/wait.ts";
+import { DEADLINE_MILLIS, eventually, rejectionOf, until } from "../../lab/wait.ts";
 import { Attempt, CARD, hasCard, storeCard, WAYS } from "./stored-reads.ts";
 
 setDefaultTimeout(240_000);
@@ -196,7 +196,7 @@ describeUnless(whyNoPages(), "with the guide's rules in east", () => {
 
   /** Waits until east's first sidecar reports the importers without an allow list, and no protected one. */
   async function expectReported(): Promise<void> {
-    await until("status reports the importers", async () => {
+    await eventually(async () => {
       const status = await stage.follow(
         sh("ssh root@gw-1.east.example.com isthmus status --all --json || :"),
       );
@@ -209,7 +209,6 @@ describeUnless(whyNoPages(), "with the guide's rules in east", () => {
           remedy: expect.stringContaining("give the importing account an allow list"),
         },
       ]);
-      return true;
     });
   }
 

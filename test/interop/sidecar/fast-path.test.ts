@@ -5,7 +5,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { collect, publishNumbers, reaches } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -44,8 +44,8 @@ describeWith("two sidecars, one of them with fast_path: false", ["isthmus", "2.1
     await reaches(west, east);
     expect(events.messages).toHaveLength(COUNT);
     // A late probe can be counted between the requests for /varz and /metrics.
-    const off = await until("the counters of east agree", () => countsAt("east"));
-    const on = await until("the counters of west agree", () => countsAt("west"));
+    const off = await eventually(() => countsAt("east"));
+    const on = await eventually(() => countsAt("west"));
     expect([off.fast, off.slow > COUNT, on.fast > 0.9 * COUNT, on.slow > 0]).toEqual([0, true, true, true]);
   });
 });

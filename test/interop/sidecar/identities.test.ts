@@ -62,11 +62,10 @@ function problemAt(server: string, kind: string, account: Name, text = ""): Prom
 }
 
 async function hasState(server: string, account: Name, state: string | undefined): Promise<void> {
-  const isSo = async () => {
+  await eventually(async () => {
     const { remotes } = await monitor<Leafz>(world.member(server), "leafz");
-    return remotes.find((remote) => remote.account === account)?.state === state;
-  };
-  await until(`${account} is ${state} at ${server}`, isSo, WITHIN_MILLIS);
+    expect<unknown>(remotes.find((remote) => remote.account === account)?.state, server).toBe(state);
+  }, WITHIN_MILLIS);
 }
 
 function roles(): Promise<{ active: string; standby: string }> {
@@ -187,9 +186,8 @@ describeWith("sidecars whose files belong to other accounts", ["2.15"], () => {
     await problemAt("west/1", "account differs", "SHOP");
     await losesNothing(async () => {
       await give("west/1", "SHOP");
-      await until(
-        "west has no problem",
-        async () => !(await reasonOf("west/1", "account differs", "SHOP")),
+      await eventually(
+        async () => expect(await reasonOf("west/1", "account differs", "SHOP")).toBeFalsy(),
         WITHIN_MILLIS,
       );
       await reachEachOther(await clientOf("EAST", "SHOP"), await clientOf("WEST", "SHOP"));

@@ -11,7 +11,7 @@ import { freePort } from "../../lab/ports.ts";
 import { guardProcesses, type ServerProcess } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
-import { eventually, rejectionOf, until } from "../../lab/wait.ts";
+import { eventually, rejectionOf } from "../../lab/wait.ts";
 import { commandLine } from "../../support/command-line.ts";
 
 setDefaultTimeout(60_000);
@@ -98,7 +98,7 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
     const ports = { ":8221": `:${monitor}`, "/run/isthmus": dir };
     await start("isthmus", join(dir, "appliance.yaml"), { ...here, ...ports, "disabled: true": "" });
     const linked = async () => (await leafsAt(http)).map(({ account }) => account).sort();
-    await until("the sidecar is in each account", async () => `${await linked()}` === `${accounts}`);
+    await eventually(async () => expect(await linked()).toEqual([...accounts]));
     const app = await connect({ servers: `127.0.0.1:${client}`, ...login });
     app.subscribe("wanted");
     if (conf.includes(USERS))
@@ -107,8 +107,8 @@ describeUnless(whyNoIsthmus() ?? whyAbsent("2.15"), "isthmus import --sidecar", 
       );
     if (conf.includes(USERS) && !conf.includes("default_permissions"))
       expect(stdout).toContain("`nats account report connections` fails");
-    await until("the sidecar may send to a client", async () =>
-      (await leafsAt(monitor)).some((link) => link.subscriptions_list?.includes("wanted")),
+    await eventually(async () =>
+      expect((await leafsAt(monitor)).flatMap((link) => link.subscriptions_list)).toContain("wanted"),
     ).finally(() => app.close());
     if (!conf.includes(LISTENER)) return await expectCertificateRequired(dir, leaf);
     const url = `nats-leaf://${login.token === undefined ? "" : `${login.token}@`}127.0.0.1:${leaf}`;

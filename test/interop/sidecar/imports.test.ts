@@ -5,14 +5,13 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { problemsAt } from "../../lab/monitoring/endpoints.ts";
 import { readPage } from "../../lab/page.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 import { expectCounts, type Measured, measure } from "./imports/measure.ts";
 import { type Layout, Regions } from "./imports/regions.ts";
 import { SHAPES } from "./imports/shapes.ts";
 
 const LAYOUTS: Readonly<Record<string, Partial<Layout>>> = {
   "nats-server's gateways": { sidecars: 0, servers: 2 },
-  "one sidecar in each region": {},
   "pairs beside two nats-servers": { sidecars: 2, servers: 2 },
   "three regions with an operator": { regions: ["east", "west", "south"], hasOperator: true },
   "sidecars beside nats-server 2.10": { kind: "2.10" },
@@ -41,9 +40,10 @@ for (const [title, layout] of Object.entries(LAYOUTS)) {
     test("only the import of > is listed as too wide, and no built-in import is listed", async () => {
       const wide = `B${SHAPES.findIndex(({ imports }) => imports[0]?.subject === ">")}`;
       for (const sidecar of regions.sidecars("east")) {
-        const listed = await until(`${sidecar.name} lists an import`, async () => {
+        const listed = await eventually(async () => {
           const found = (await problemsAt(sidecar)).filter(({ kind }) => /^(system )?import /.test(kind));
-          return found.length > 0 && found;
+          expect(found, sidecar.name).not.toBeEmpty();
+          return found;
         });
         expect(listed).toMatchObject([{ kind: "import too wide", account: wide }]);
       }

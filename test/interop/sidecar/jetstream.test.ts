@@ -208,16 +208,16 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
     const jobs = await fetched((await east.fill()).connection, name, JOBS);
     await far.fill();
     const farJobs = await fetched(east.connection, "FAR", JOBS, "west");
-    await until("the standby has heard of the clash", async () => {
+    await eventually(async () => {
       const query = `explainz?acc=APP&subject=$JS.ACK.${name}.worker.1.1.1.1.1`;
-      return JSON.stringify(await monitor(pair().standby, query)).includes("equal-names");
+      expect(JSON.stringify(await monitor(pair().standby, query))).toContain("equal-names");
     });
     await pair().yield();
     await pair().settled();
     await flushed();
     for (const job of jobs) job.ack();
     for (let i = 0; i < JOBS; i++) await pushed.add();
-    await until("all jobs are done", async () => (await pushed.left()) === 0);
+    await eventually(async () => expect(await pushed.left()).toBe(0));
     expect(numbers.toSorted((a, b) => a - b)).toEqual(Array.from({ length: JOBS }, (_, i) => i + 1));
     for (const job of farJobs) job.ack();
     // As if it had no leader.
@@ -225,7 +225,7 @@ describeWith("JetStream domains in three regions", ["isthmus", "2.15"], () => {
     await flushed();
     east.connection.publish(`$JS.ACK.${name}.worker.1.1.1.1.1`);
     await flushed();
-    await until("west has processed the acknowledgements", async () => (await far.left()) === 0);
+    await eventually(async () => expect(await far.left()).toBe(0));
     expect([await north.left(), await far.left()]).toEqual([JOBS, 0]);
   });
 });
@@ -285,7 +285,7 @@ describeWith("two domains with consumers of the same name", ["isthmus", "2.15"],
     const { work, owed } = await standby("FLAGGED");
     const jobs = await work();
     for (const job of jobs) job.respond();
-    await until("east has the acknowledgements", async () => (await owed()) === 0);
+    await eventually(async () => expect(await owed()).toBe(0));
     expect([jobs.length, await entries("FLAGGED/worker"), await dropped()]).toEqual([JOBS, [], 0]);
   });
 
@@ -294,8 +294,12 @@ describeWith("two domains with consumers of the same name", ["isthmus", "2.15"],
     const { east, work } = await standby("ORDERS");
     await jetstream(east).publish("ORDERS");
     await (await (await jetstream(east).consumers.get("ORDERS", "worker")).next())!.ackAck();
-    const notice = await until("the clash is listed", async () => (await entries("ORDERS/worker"))[0]);
-    expect([notice.kind, notice.notice, await dropped()]).toEqual(["equal JetStream names", true, 0]);
+    const [notice] = await eventually(async () => {
+      const found = await entries("ORDERS/worker");
+      expect(found).not.toBeEmpty();
+      return found;
+    });
+    expect([notice!.kind, notice!.notice, await dropped()]).toEqual(["equal JetStream names", true, 0]);
 
     expect(await work(0)).toEqual([]);
     const problems = await eventually(async () => {

@@ -205,14 +205,14 @@ describeWith("sidecars beside clusters with limits", ["2.15"], () => {
     const first = await subscribed(700);
     await until("all subjects are heard", async () => (await first.heard()) === 700);
     const second = await subscribed(700);
-    const isListed = async () => (await problemsAt(pair.active)).includes("subscription refused APP");
-    await until("it is listed", isListed);
+    const refused = "subscription refused APP";
+    await eventually(async () => expect(await problemsAt(pair.active)).toContain(refused));
     await eventually(async () => {
       const { losses = [] } = await statusAt(pair.active);
       expect(losses.flatMap(({ causes }) => causes)).toContain("refused_interest");
     });
     await first.west.close();
-    await until("the problem ends", async () => !(await isListed()));
+    await eventually(async () => expect(await problemsAt(pair.active)).not.toContain(refused));
     await until("the others are heard", async () => (await second.heard()) === 700);
     await second.west.close();
     await clusterHas(0);

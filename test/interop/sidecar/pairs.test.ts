@@ -13,7 +13,7 @@ import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
 import { reaches } from "../../lab/traffic/messages.ts";
-import { eventually, until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 import { commandLine } from "../../support/command-line.ts";
 
 setDefaultTimeout(90_000);
@@ -89,12 +89,8 @@ function clientsOf(account: string) {
 
 const command = (...words: string[]) => commandLine([...words, "--admin", join(world.dir, `${FIRST}.sock`)]);
 const statusOf = async (pair: string) => (await command("status", "--json", "--pair", pair)).stdout;
-const reports = (pair: string, text: string, isReported = true) =>
-  until(
-    `pair ${pair} reports ${text}: ${isReported}`,
-    async () => (await statusOf(pair)).includes(text) === isReported,
-    WITHIN_MILLIS,
-  );
+const reports = (pair: string, text: string) =>
+  eventually(async () => expect(await statusOf(pair)).toContain(text), WITHIN_MILLIS);
 
 describeWith("two pairs with one file, in operator mode", ["isthmus", "2.15"], () => {
   beforeAll(async () => {
@@ -162,7 +158,10 @@ describeWith("two pairs with one file, in operator mode", ["isthmus", "2.15"], (
       () => expect(b.log.slice(from)).toMatch(new RegExp(`connection created for account "${billing}"`)),
       WITHIN_MILLIS,
     );
-    await reports("b", "import between pairs", false);
+    await eventually(
+      async () => expect(await statusOf("b")).not.toContain("import between pairs"),
+      WITHIN_MILLIS,
+    );
   });
 
   test("an account reaches south through pair b, and without duplicates while that pair is removed", async () => {
@@ -182,6 +181,6 @@ describeWith("two pairs with one file, in operator mode", ["isthmus", "2.15"], (
     await world.run("second", "isthmus", JSON.stringify(configOf("east/2", SECOND, { b: [app] })));
     await reports("a", "east/1 divides the accounts differently");
     await a.reload(() => configOf("east/1", FIRST, { b: [app] }));
-    await reports("a", "pairs differ", false);
+    await eventually(async () => expect(await statusOf("a")).not.toContain("pairs differ"), WITHIN_MILLIS);
   });
 });

@@ -193,8 +193,10 @@ describeUnless(whyNoPages() ?? whyNo("nsc", findTool("nsc")), "a storage server"
     await allReach(atBox.client, inWest.client);
     expect(await rejectionOf(atBox.client.request("$JS.API.INFO"))).toMatch(/no responders|timeout/);
     const statusz = `http://${site.stage.address("gw-1.east.example.com:8222").replace(/^[^:]*/, "127.0.0.1")}/statusz`;
-    const isReported = async () => (await (await fetch(statusz)).text()).includes("edge missing");
-    await until("the box misses the storage server", () => Bun.sleep(500).then(isReported), 120_000);
+    await eventually(async () => {
+      await Bun.sleep(500);
+      expect(await (await fetch(statusz)).text()).toContain("edge missing");
+    }, 120_000);
     await eventually(async () =>
       expect(await site.status("gw-1.east")).toMatch(/^1 problem\b.*edge missing.*store-1/s),
     );

@@ -8,7 +8,7 @@ import { loopback as at, freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
-import { eventually, until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -61,9 +61,7 @@ describeUnless(whyNoIsthmus() ?? why, "a server that is dialed by its address", 
   test.each(["IP:127.0.0.1", "DNS:localhost"])("is accepted with a certificate for %s", async (names) => {
     const authority = new Authority(dir, "authority");
     const log = await dial(authority.tls("own"), authority.tls("peer", { names }));
-    const missing = () => CONNECTED.filter((line) => !log().includes(line));
-    await until("all are connected", () => missing().length === 0).catch(() => {});
-    expect(missing()).toEqual([]);
+    await eventually(() => expect(CONNECTED.filter((line) => !log().includes(line))).toEqual([]));
     expect(log()).not.toContain("altnames");
   });
 

@@ -13,7 +13,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
 import type { World } from "../../lab/topology/world.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 
 const why = whyNoCertificates();
 const TEST_MILLIS = 40_000;
@@ -52,12 +52,8 @@ describeUnless(why, "certificates as identity", () => {
     expect(await inbound(regions.member("ISTHMUS"), "PEER")).toEqual([]);
   }
 
-  const accepted = (regions: World): Promise<true> =>
-    until(
-      "the peer is let in",
-      async () => (await inbound(regions.member("ISTHMUS"), "PEER")).length > 0,
-      15_000,
-    );
+  const accepted = (regions: World) =>
+    eventually(async () => expect(await inbound(regions.member("ISTHMUS"), "PEER")).not.toBeEmpty(), 15_000);
 
   for (const user of ["localhost", "CN=peer"]) {
     test(

@@ -7,7 +7,7 @@ import { loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
-import { eventually, until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
@@ -25,7 +25,7 @@ describeUnless(whyNoIsthmus() ?? why, "a connection to a hub", () => {
       remotes: [{ url: `tls://${listen}`, tls: { ca_file: tls["ca_file"]!, ...more } }],
     });
     const isthmus = await world.run("SPOKE", "isthmus", { leafnodes: remote({}) });
-    await until("it is connected", () => isthmus.log.includes("Leafnode connection created"));
+    await eventually(() => expect(isthmus.log).toContain("Leafnode connection created"));
     await isthmus.reload((before) => ({ ...before, leafnodes: remote({}), debug: true }));
     expect(isthmus.log).not.toContain("connection closed");
     const pinned = remote({ pinned_certs: ["a".repeat(64)] });

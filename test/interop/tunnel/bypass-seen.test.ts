@@ -10,7 +10,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import type { HostTunnel } from "../../lab/topology/host-tunnel.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
-import { eventually, until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 import { whyNoTunnels } from "./checks.ts";
 
 setDefaultTimeout(180_000);
@@ -35,11 +35,7 @@ describeUnless(whyNoTunnels(), "a server without its tunnel", () => {
     const saved = () => Bun.file(`${east.written}.state/isthmus-state.json`).text();
 
     // Nobody asks for the status before the metric appears.
-    await until(
-      "east remembers west-1",
-      async () => (await saved()).includes('"name":"west-1"'),
-      WAIT_MILLIS,
-    );
+    await eventually(async () => expect(await saved()).toContain('"name":"west-1"'), WAIT_MILLIS);
     await east.tunnel.stop();
     await west.disable();
     await east.tunnel.start();

@@ -89,11 +89,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "between two tunnels, a connectio
   test("and learns what has changed in the remote region's interest meanwhile", async () => {
     const [east, west] = [await cluster.client("east"), await cluster.client("west")];
     const knows = (...subjects: string[]) =>
-      until(
-        `east knows ${subjects}`,
-        async () => `${await knownAtEast(cluster)}` === `${subjects}`,
-        WITHIN_MILLIS,
-      );
+      eventually(async () => expect(await knownAtEast(cluster)).toEqual(subjects), WITHIN_MILLIS);
     const gone = [await collect(west, "app.gone"), await collect(west, "app.gone.jobs", "workers")];
     await collect(west, "app.stays");
     await knows("app.gone", "app.gone.jobs", "app.stays");
@@ -115,9 +111,8 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "between two tunnels, a connectio
     const client = await cluster.world.client(far.name, { account: "APP" });
     const fared = await faredIn(cluster, async () => {
       far.process.signal("SIGUSR2");
-      await until(
-        "the connection has moved",
-        async () => (await remoteServer(cluster)) !== far,
+      await eventually(
+        async () => expect((await remoteServer(cluster)).name).not.toBe(far.name),
         WITHIN_MILLIS,
       );
     });
@@ -195,8 +190,8 @@ describeUnless(whyNoTunnels() ?? whyNoLinux() ?? whyAbsent("2.8"), "a connection
     await using cluster = await SuperCluster.up({ ...LAYOUT, servers: 1, isTapped: true, top });
     const east = cluster.servers("east")[0]!;
     const cables = cluster.taps().map((tap) => [tap] as const);
-    const isClosed = async () => (await outbound(east, "west")) === undefined;
-    await during(cut("unplug", cables), until("the connection is closed", isClosed, WITHIN_MILLIS));
+    const expectClosed = async () => expect(await outbound(east, "west")).toBeUndefined();
+    await during(cut("unplug", cables), eventually(expectClosed, WITHIN_MILLIS));
     await eventually(() => expect(east.log).toMatch(/Gateway connection closed: Stale Connection/));
     expect(cluster.tunnels("east")[0]!.log).not.toContain("not resumed within");
   });
@@ -208,9 +203,11 @@ describeUnless(whyNoTunnels() ?? whyNoLinux() ?? whyAbsent("2.8"), "a connection
     const [east, far] = [cluster.servers("east")[0]!, await remoteHost(cluster)];
     const fared = await faredIn(cluster, async () => {
       const { cid } = (await outbound(east, "west"))!;
-      const hasRedialed = async () => ((await outbound(east, "west"))?.cid ?? cid) !== cid;
       const failsOver = async (): Promise<void> => {
-        await until("east has another connection", hasRedialed, WITHIN_MILLIS);
+        await eventually(
+          async () => expect((await outbound(east, "west"))?.cid ?? cid).not.toBe(cid),
+          WITHIN_MILLIS,
+        );
         await reaches(await cluster.client("east"), await cluster.client("west"), WITHIN_MILLIS);
       };
       await during(freeze(far.tunnel), failsOver());
@@ -236,9 +233,11 @@ describeUnless(whyNoTunnels() ?? whyNoLinux() ?? whyAbsent("2.8"), "a connection
     await reaches(await cluster.client("east"), await cluster.client("west"), WITHIN_MILLIS);
     const ids = await connectionIds(east);
     await trusted.tunnel.kill();
-    await until("it is closed", async () => `${await connectionIds(east)}` !== `${ids}`, WITHIN_MILLIS);
-    const says = async () => /certificate/.test(JSON.stringify(await problemsAt(tunnel)));
-    await until("status names the certificate", says, WITHIN_MILLIS);
+    await eventually(async () => expect(await connectionIds(east)).not.toEqual(ids), WITHIN_MILLIS);
+    await eventually(
+      async () => expect(JSON.stringify(await problemsAt(tunnel))).toContain("certificate"),
+      WITHIN_MILLIS,
+    );
     expect(await inbound(misnamed.server, "east")).toEqual([]);
   });
 });

@@ -7,7 +7,7 @@ import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import type { HostTunnel } from "../../lab/topology/host-tunnel.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { eventually, until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 import { whyNoTunnels, withGateway } from "./checks.ts";
 
 setDefaultTimeout(120_000);
@@ -54,7 +54,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel that exits", () => {
     const [first, second, third] = inOrder(cluster);
     await cluster.world.startAll([first.server, third.server]);
     await second.enable();
-    await until("the tunnel knows its cluster", async () => (await predecessorsIn(cluster)) !== "", 30_000);
+    await eventually(async () => expect(await predecessorsIn(cluster)).not.toBe(""), 30_000);
     await second.tunnel.stop();
     expect(await predecessorsIn(cluster)).toBe(`127.0.0.1 ${portOf(first)}\n`);
   });
@@ -62,16 +62,17 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a tunnel that exits", () => {
   test("keeps the address of a server that has left the cluster to restart", async () => {
     await using cluster = new SuperCluster({ regions: ["east"], servers: 3, tunnels: 0 });
     const [first, second, third] = inOrder(cluster);
-    const lists = async (host: HostTunnel) => (await predecessorsIn(cluster)).includes(portOf(host));
+    const expectListed = async (host: HostTunnel) =>
+      expect(await predecessorsIn(cluster)).toContain(portOf(host));
     await first.server.start();
     await third.enable();
-    await until("the tunnel knows the first server", () => lists(first), 30_000);
+    await eventually(() => expectListed(first), 30_000);
     await third.tunnel.kill();
     await first.server.stop();
     // The new server shows when the restarted tunnel has rewritten the file.
     await second.server.start();
     await third.tunnel.start();
-    await until("the tunnel knows the second server", () => lists(second), 30_000);
-    expect(await lists(first)).toBe(true);
+    await eventually(() => expectListed(second), 30_000);
+    await expectListed(first);
   });
 });

@@ -11,7 +11,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { accountsOf } from "../../lab/topology/description.ts";
 import { type Collector, collect } from "../../lab/traffic/messages.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 import { expectSameBytes } from "./same/comparison.ts";
 import { WAIT_MILLIS } from "./same/deployment.ts";
 import { type BothEnds, RecordedCluster } from "./same/recorded-cluster.ts";
@@ -104,12 +104,11 @@ async function crossing(...subjects: string[]): Promise<string[]> {
 
 /** Waits until east's nats-server has got this line, and its monitoring shows the effect in these fields. */
 async function eastKnows(line: string, fields: Readonly<Record<string, unknown>>): Promise<void> {
-  const isKnown = async (): Promise<boolean> => {
+  await eventually(async () => {
     const account = await accountAtEast();
-    const hasFields = Object.entries(fields).every(([name, value]) => account[name] === value);
-    return hasFields && eastToWest.dialer.back.frames.includes(`${line}\r\n`);
-  };
-  await until(`east knows ${line}`, isKnown, WAIT_MILLIS);
+    for (const [name, value] of Object.entries(fields)) expect(account[name], name).toBe(value);
+    expect(eastToWest.dialer.back.frames).toContain(`${line}\r\n`);
+  }, WAIT_MILLIS);
 }
 
 /** What east knows of APP in west; empty if nothing. */

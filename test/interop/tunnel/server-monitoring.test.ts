@@ -10,7 +10,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless, whyNoLinux } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { allReach } from "../../lab/traffic/messages.ts";
-import { eventually, until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 import { gatewayOf, whyNoTunnels } from "./checks.ts";
 
 setDefaultTimeout(120_000);
@@ -105,7 +105,7 @@ describeUnless(whyNoTunnels() ?? whyNoLinux(), "a nats-server behind its tunnel"
     await tunnel.restart();
     await server.reload((config) => config);
     const future = renew(5);
-    await until("the tunnel has followed", () => offered() === future, 30_000);
+    await eventually(() => expect(offered()).toBe(future), 30_000);
     await tunnel.restart();
     await cluster.linked();
     await allReach(await cluster.client("east"), await cluster.client("west"));

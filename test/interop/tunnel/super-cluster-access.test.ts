@@ -192,8 +192,11 @@ describeUnless(whyNoTunnels(), "a request to a tunnel", () => {
       return view;
     };
     expect((await eventually(() => expectSouth("tunnel"))).totals.lost_messages).toBeLessThan(1e9);
-    const { out } = await commandAt(east, "status", "--all");
-    expect(out).toContain("owned");
+    const out = await eventually(async () => {
+      const { out } = await commandAt(east, "status", "--all");
+      expect(out).toContain("owned");
+      return out;
+    });
     expect([out.includes("\x1b"), out.includes("\x07"), /^no problems/m.test(out)]).toEqual([
       false,
       false,

@@ -8,7 +8,7 @@ import { crowd } from "../../lab/raw/crowd.ts";
 import { connectLine } from "../../lab/raw/raw-gateway.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
-import { eventually, until } from "../../lab/wait.ts";
+import { eventually } from "../../lab/wait.ts";
 import { whyNoTunnels, withGateway } from "./checks.ts";
 
 setDefaultTimeout(120_000);
@@ -62,7 +62,7 @@ describeUnless(why, "peers without a login", () => {
       using _ = crowd(cluster.tunnels("west")[0]!.ports.gateway, 200, "");
       await eventually(() => expect(server.log.split("Processing inbound").length).toBeGreaterThan(40));
     }
-    await until("the tunnel has closed its sockets", () => sockets(established) < 10);
+    await eventually(() => expect(sockets(established)).toBeLessThan(10));
     expect(sockets(timeWait)).toBeLessThan(10);
   });
 

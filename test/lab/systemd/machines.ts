@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { $ } from "bun";
 import { ServerProcess } from "../process.ts";
+import { whyNotOnPath } from "../skip.ts";
 import { findNatsCli } from "../tools/nats-cli.ts";
 import { findNatsServer } from "../tools/nats-server.ts";
 import { until } from "../wait.ts";
@@ -19,8 +20,9 @@ const GUARD = ["timeout", "12h", "setpriv", "--pdeathsig", "TERM"];
 
 /** Why there can be no machines here; undefined if there can. */
 export function whyNoMachines(): string | undefined {
-  const missing = ["unshare", "nsenter", "setpriv", "ip", "apt-get"].find((tool) => Bun.which(tool) === null);
-  if (missing !== undefined) return `there is no ${missing}`;
+  const missing = whyNotOnPath("unshare", "nsenter", "setpriv", "ip");
+  if (missing !== undefined) return missing;
+  if (Bun.which("apt-get") === null) return "they need Debian or Ubuntu";
   const tried = Bun.spawnSync(["unshare", "--net", "--mount", "ip", "link", "add", "lan", "type", "bridge"]);
   return tried.success ? undefined : `they need root and namespaces: ${`${tried.stderr}`.trim()}`;
 }

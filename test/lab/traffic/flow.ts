@@ -20,6 +20,8 @@ export interface FlowOptions {
   /** Whether the publisher may reconnect to another server. Its messages through the new server can then
    *  overtake those through the old one, even with plain gateways, which does not count as reordering. */
   readonly changesServers?: boolean;
+  /** Only this many of the newest inboxes stay subscribed. By default all do, so that every copy is seen. */
+  readonly inboxesMax?: number;
 }
 
 /** A subscription is made so many messages before its own. */
@@ -103,6 +105,8 @@ export class Flow {
     } else if (this.#kind === "requests") {
       const reply = `_INBOX.${subject}.${number}`;
       this.#subscribe(from, reply);
+      if (this.#subscriptions.length > (this.options.inboxesMax ?? Infinity))
+        this.#subscriptions.shift()!.unsubscribe();
       from.publish(subject, payload, { reply });
     } else from.publish(subject, payload);
     const server = this.options.changesServers ? from.info?.server_id : undefined;

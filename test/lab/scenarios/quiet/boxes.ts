@@ -58,7 +58,8 @@ export class Boxes implements AsyncDisposable {
     await until("the stream exists", () => streams.add(orders), WAIT_MILLIS);
     const edges = await Promise.all(EDGES.map((name) => world.client(name)));
     // A flow ends when its client closes.
-    for (const edge of edges) new Flow(edge, [west], { everyMillis: 500, kind: "requests" }).start();
+    for (const edge of edges)
+      new Flow(edge, [west], { everyMillis: 500, kind: "requests", inboxesMax: 20 }).start();
     this.#orders = setInterval(() => {
       for (const subject of ["orders.new", `$JS.${DOMAIN}.API.STREAM.INFO.ORDERS`])
         edges[0]!.request(subject).catch(() => {});

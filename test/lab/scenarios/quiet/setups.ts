@@ -105,7 +105,7 @@ async function operated(
   await eventually(() => expectNoProblem(servers), 40_000);
   // A flow ends when its client closes.
   new Flow(east!, [west!], { everyMillis: 100 }).start();
-  new Flow(west!, [east!], { everyMillis: 200, kind: "requests" }).start();
+  new Flow(west!, [east!], { everyMillis: 200, kind: "requests", inboxesMax: 50 }).start();
   const visits = (async () => {
     for (let i = 0; !stack.disposed; i++) await visit(await clientOf(clusters[i % 2]!, "PAY"));
   })();
