@@ -5,8 +5,6 @@
 // With --no-skip, a skipped test fails unless its reason is in ALLOWED_SKIPS of lab/skip.ts.
 // `bun run check [--repeat]` is the part "check". With the flag, the changed files run ten times.
 
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { compileExecutable } from "../packaging/executable.ts";
@@ -14,7 +12,7 @@ import { LANES } from "./lab/ports.ts";
 import { TEST_SEED } from "./lab/seed.ts";
 import { REPO_ROOT, whyMissing } from "./lab/tools/nats-server.ts";
 import { changesIn } from "./runner/changes.ts";
-import { runGroup } from "./runner/group.ts";
+import { runGroup, scratchFolder } from "./runner/group.ts";
 import { type Job, type JobResult, runJob } from "./runner/job.ts";
 import { CORES, type Plan, planOf, type Round } from "./runner/parts.ts";
 import { resultLine, summaryLines, totalsOf } from "./runner/summary.ts";
@@ -87,8 +85,5 @@ if (missing !== undefined) {
 }
 const plan = planOf(positionals, values.shard, isCheck ? changesIn(REPO_ROOT) : undefined);
 const rounds = [plan, ...Array<Round>(values.repeat ? REPEATED_RUNS - 1 : 0).fill(plan.changed)];
-const scratch = mkdtempSync(join(tmpdir(), "isthmus-tests-"));
-process.on("exit", () => rmSync(scratch, { recursive: true }));
-process.on("SIGINT", () => process.exit(130));
-process.on("SIGTERM", () => process.exit(143));
-process.exit(await main(plan, rounds, join(scratch, "isthmus"), !values["no-skip"]));
+const scratch = scratchFolder("isthmus-tests-");
+process.exit(await main(plan, rounds, join(scratch.path, "isthmus"), !values["no-skip"]));

@@ -1,9 +1,9 @@
 // A temporary copy of the repository, to which mutations are applied.
 
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
+import { scratchFolder } from "../runner/group.ts";
 import type { Edit, Mutation } from "./mutations.ts";
 
 const COPIED = [
@@ -19,14 +19,10 @@ const COPIED = [
 ];
 
 export async function inCopy<T>(act: (copy: string) => Promise<T>): Promise<T> {
-  const copy = mkdtempSync(join(tmpdir(), "mutated-"));
-  try {
-    for (const name of COPIED) cpSync(join(REPO_ROOT, name), join(copy, name), { recursive: true });
-    for (const name of ["node_modules", ".cache"]) symlinkSync(join(REPO_ROOT, name), join(copy, name));
-    return await act(copy);
-  } finally {
-    rmSync(copy, { recursive: true });
-  }
+  await using copy = scratchFolder("mutated-");
+  for (const name of COPIED) cpSync(join(REPO_ROOT, name), join(copy.path, name), { recursive: true });
+  for (const name of ["node_modules", ".cache"]) symlinkSync(join(REPO_ROOT, name), join(copy.path, name));
+  return await act(copy.path);
 }
 
 export async function mutate(

@@ -1,10 +1,9 @@
 // One process of a test run, and its result.
 
-import { closeSync, existsSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { closeSync, existsSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { ALLOWED_SKIPS, reasonIn } from "../lab/skip.ts";
-import { runGroup } from "./group.ts";
+import { runGroup, scratchFolder } from "./group.ts";
 import { type TestCase, testCasesIn } from "./report.ts";
 
 type Environment = Readonly<Record<string, string>>;
@@ -50,8 +49,8 @@ export interface JobResult {
 export async function runJob(job: Job, options: JobOptions): Promise<JobResult> {
   const { env, maySkip, timeoutMillis } = options;
   const from = performance.now();
-  const dir = mkdtempSync(join(tmpdir(), "isthmus-job-"));
-  const [outputFile, reportFile] = [join(dir, "output"), join(dir, "report.xml")];
+  await using dir = scratchFolder("isthmus-job-");
+  const [outputFile, reportFile] = [join(dir.path, "output"), join(dir.path, "report.xml")];
   const reporter = job.kind === "check" ? [] : ["--reporter=junit", `--reporter-outfile=${reportFile}`];
   // A file, because a server that outlives a crashed job would keep a pipe open.
   const descriptor = openSync(outputFile, "a");
@@ -64,7 +63,6 @@ export async function runJob(job: Job, options: JobOptions): Promise<JobResult> 
   closeSync(descriptor);
   const output = readFileSync(outputFile, "utf8");
   const cases = existsSync(reportFile) ? testCasesIn(readFileSync(reportFile, "utf8")) : [];
-  rmSync(dir, { recursive: true });
 
   const millis = performance.now() - from;
   const counts = countsOf(job, cases, maySkip);

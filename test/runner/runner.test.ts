@@ -1,7 +1,7 @@
 // The runner decides whether a run is green, so its rules have tests too. They run real `bun test` processes.
 
 import { afterAll, describe, expect, test } from "bun:test";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { $, Glob } from "bun";
@@ -87,7 +87,7 @@ describe("a job", () => {
   });
 });
 
-describe("no worker or server is left", () => {
+describe("no worker, server or folder is left", () => {
   /** Two files that start a server which ignores SIGTERM, record both process ids, and then do `next`. */
   function busyJob(next: string) {
     const pids = join(dir, `${files++}.pids`);
@@ -113,12 +113,11 @@ describe("no worker or server is left", () => {
     const { job, living } = busyJob("await new Promise(() => {});");
     const script = `import { runJob } from "${import.meta.dir}/job.ts";
       await runJob(${JSON.stringify(job)}, { env: {}, timeoutMillis: 50_000 });`;
-    await using runner = Bun.spawn([process.execPath, "-e", script], {
-      env: { ...process.env, TMPDIR: dir },
-    });
+    const TMPDIR = mkdtempSync(join(dir, "tmp-"));
+    await using runner = Bun.spawn([process.execPath, "-e", script], { env: { ...process.env, TMPDIR } });
     await eventually(() => expect(living()).toHaveLength(4));
     runner.kill(signal);
-    await eventually(() => expect(living()).toEqual([]));
+    await eventually(() => expect([...living(), ...readdirSync(TMPDIR)]).toEqual([]));
   });
 });
 
