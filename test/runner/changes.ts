@@ -13,25 +13,27 @@ export interface Changes {
   readonly notes: readonly string[];
 }
 
-/** Compares the working tree, including untracked files, with the commit at which its branch has left main.
- *  A test file also counts as changed if it imports a changed helper, directly or not. */
+/** Compares the working tree, including untracked files, with the commit at which its branch has left main,
+ *  or main has left origin/main. A test file also counts if it imports a changed helper, directly or not. */
 export function changesIn(root: string): Changes {
   const git = (...args: string[]): string[] | undefined => {
     const result = Bun.which("git") === null ? undefined : Bun.spawnSync(["git", ...args], { cwd: root });
     return result?.success ? `${result.stdout}`.split(/[\0\n]/).filter((line) => line !== "") : undefined;
   };
-  const [base] = git("merge-base", "HEAD", "main") ?? git("merge-base", "HEAD", "origin/main") ?? [];
-  const tracked = git("diff", "-z", "--name-only", "--relative", base ?? "HEAD");
+  const mains = git("branch", "--show-current")?.[0] === "main" ? ["origin/main"] : ["main", "origin/main"];
+  const [base] = mains.flatMap((main) => git("merge-base", "HEAD", main) ?? []);
+  const tracked = git("diff", "-z", "--name-only", "--relative", "--diff-filter=d", base ?? "HEAD");
   if (tracked === undefined)
     return { files: [], notes: ["Changed test files cannot be found without git and a repository."] };
   const changed = [...tracked, ...git("ls-files", "-z", "--others", "--exclude-standard")!];
   const importers = importersIn(root);
-  const notes = base === undefined ? ["This clone lacks main, so only uncommitted changes count."] : [];
+  const notes = base ? [] : [`HEAD shares no commit with ${mains[0]}, so only uncommitted changes count.`];
   const files = changed.flatMap((path) => {
-    if (!importers.has(path)) return [];
+    if (!path.startsWith("test/")) return [];
     const reached = new Set([path]);
-    for (const file of reached) for (const importer of importers.get(file)!) reached.add(importer);
+    for (const file of reached) for (const importer of importers.get(file) ?? []) reached.add(importer);
     const users = [...reached].filter((file) => file.endsWith(".test.ts"));
+    if (users.length === 0) notes.push(`${path} has changed, but no test file imports it.`);
     if (users.length <= USERS_MAX) return users;
     notes.push(`${path} has changed, but only .ci/run runs all ${users.length} test files that use it.`);
     return [];

@@ -213,15 +213,17 @@ test("the changed files are those that differ from main, and the few that use a 
   await write("committed.test");
   await git("commit", "-am", "second");
   rmSync(join(root, "test/deleted.test.ts"));
-  for (const name of ["inner", "common", "new.test"]) await write(name);
+  for (const name of ["inner", "common", "new.test", "spawned"]) await write(name);
   expect(changesIn(root)).toEqual({
     files: ["test/committed.test.ts", "test/a/user.test.ts", "test/new.test.ts"],
-    notes: [expect.stringMatching(/common.ts.* 6 /)],
+    notes: [expect.stringMatching(/common.ts.* 6 /), expect.stringContaining("spawned.ts")],
   });
 
-  await git("branch", "-D", "main");
+  await git("branch", "-M", "main");
   const { files, notes } = changesIn(root);
   expect([files.length, notes[0]]).toEqual([2, expect.stringContaining("only uncommitted")]);
+  await git("update-ref", "refs/remotes/origin/main", "HEAD~");
+  expect(changesIn(root).files).toContain("test/committed.test.ts");
 });
 
 test("`check` runs each changed file whole, and says if it cannot, or if that takes long", () => {
