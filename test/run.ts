@@ -34,16 +34,17 @@ async function main(
   const results: JobResult[] = [];
   // Tests start Isthmus about a thousand times in a full run, which is quicker from an executable.
   const compiles = plan.real.length + plan.alone.length > 0;
-  const shared = { TEST_SEED: String(TEST_SEED), ...(compiles && { ISTHMUS_TEST_EXECUTABLE: executable }) };
+  const shared = compiles && { ISTHMUS_TEST_EXECUTABLE: executable };
   console.log([`TEST_SEED=${TEST_SEED}`, ...notes].join("\n"));
 
   /** Each lane takes the next job when its last one has ended. */
-  const inLanes = async (lanes: number, jobs: readonly Job[]): Promise<void> => {
+  const inLanes = async (lanes: number, jobs: readonly Job[], seed = TEST_SEED): Promise<void> => {
     const queue = jobs.values();
     const work = async (lane: number): Promise<void> => {
       const env = { ...shared, ISTHMUS_TEST_LANE: String(lane) };
       for (const job of queue) {
-        const result = await runJob(job, { env, maySkip, timeoutMillis: JOB_MILLIS });
+        const seeded = { ...job, env: { ...job.env, TEST_SEED: String(seed) } };
+        const result = await runJob(seeded, { env, maySkip, timeoutMillis: JOB_MILLIS });
         if (result.failures.length > 0 && result.output) console.log(`\n── ${job.title}\n${result.output}`);
         results.push(result);
         console.log(`[${results.length}/${jobCount}] ${resultLine(result)}`);
@@ -60,10 +61,12 @@ async function main(
       runGroup([process.execPath, "test/lab/tools/fetch.ts", ...part.tools], { output: "inherit" }),
     compiles && compileExecutable({ outfile: executable }).catch(console.error),
   ]);
-  for (const { unit, real, alone } of rounds) {
-    await inLanes(1, unit);
-    await inLanes(LANES, real);
-    await inLanes(1, alone);
+  for (const [index, { unit, real, alone }] of rounds.entries()) {
+    // A test can also be unreliable because of its random input.
+    const seed = TEST_SEED ^ index;
+    await inLanes(1, unit, seed);
+    await inLanes(LANES, real, seed);
+    await inLanes(1, alone, seed);
   }
 
   if (notes.length > 0) console.log(`\n${notes.join("\n")}`);

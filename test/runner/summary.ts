@@ -35,7 +35,7 @@ export function summaryLines(results: readonly JobResult[], seed: number, comman
   const replayed = results.flatMap(({ output }) => replaysIn(output));
   const replays = replayed.reduce((total, { count }) => total + count, 0);
   const failures = results.flatMap(({ job, failures }) =>
-    failures.map((failure) => ({ ...(job.title.startsWith("test/") && { file: job.title }), ...failure })),
+    failures.map((one) => ({ job, ...(job.title.startsWith("test/") && { file: job.title }), ...one })),
   );
   return [
     "",
@@ -46,7 +46,7 @@ export function summaryLines(results: readonly JobResult[], seed: number, comman
     ...[...Map.groupBy(failures, ({ file }) => file ?? "")].flatMap(([file, all]) => [
       `FAILED ${file}`,
       ...all.flatMap(failureLines),
-      `  To reproduce: TEST_SEED=${seed} ${command} ${file}`,
+      `  To reproduce: TEST_SEED=${all[0]!.job.env["TEST_SEED"] ?? seed} ${command} ${file}`,
     ]),
     ...(passed === 0 ? ["No test has passed."] : []),
     `${passed} passed, ${failed} failed`,
