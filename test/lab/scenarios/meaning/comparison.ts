@@ -24,7 +24,7 @@ export const REPLAYS = 2;
 /** How many replays a run of this many seeds may need in total. Races are rare, whereas a bug that loses a
  *  few messages at random is excused by one replay after another. */
 export function replaysAllowed(seeds: number): number {
-  return 2 * Math.ceil(seeds / 32);
+  return 2 * Math.max(1, Math.floor(seeds / 32));
 }
 
 export interface Settings {
