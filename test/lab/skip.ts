@@ -19,6 +19,7 @@ const DEBIAN_PACKAGES: Readonly<Record<string, string>> = {
   ip: "iproute2",
   nft: "nftables",
   nsenter: "util-linux",
+  ps: "procps",
   rpmbuild: "rpm",
   setpriv: "util-linux",
   "systemd-analyze": "systemd",

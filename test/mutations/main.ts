@@ -61,8 +61,7 @@ async function searchHostile(copy: string, mutation: Mutation): Promise<string> 
 
 /** The tests must pass without the mutation, or their failure would prove nothing. */
 async function runTests(copy: string, mutation: Mutation, file: string, names: string): Promise<string> {
-  const run = () =>
-    bun(copy, ["test", "--only-failures", "--bail", "--path-ignore-patterns=", "-t", names, file]);
+  const run = () => bun(copy, ["test", "--bail", "--path-ignore-patterns=", "-t", names, file]);
   const { success, output } = await run();
   if (!success || /^ *0 pass$/m.test(output)) return `its tests don't pass without it:\n${output}`;
   await mutate(copy, mutation);

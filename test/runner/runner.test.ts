@@ -5,6 +5,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { $, Glob } from "bun";
+import { describeUnless, whyNotOnPath } from "../lab/skip.ts";
 import { REPO_ROOT } from "../lab/tools/nats-server.ts";
 import { eventually } from "../lab/wait.ts";
 import { changesIn } from "./changes.ts";
@@ -87,7 +88,7 @@ describe("a job", () => {
   });
 });
 
-describe("no worker, server or folder is left", () => {
+describeUnless(whyNotOnPath("ps"), "no worker, server or folder is left", () => {
   /** Two files that start a server which ignores SIGTERM, record both process ids, and then do `next`. */
   function busyJob(next: string) {
     const pids = join(dir, `${files++}.pids`);
