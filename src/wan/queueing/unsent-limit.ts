@@ -21,6 +21,9 @@ const BACKOFF_FRACTION = 1 / 4;
  *  What it did send says only how late we were, and a smaller limit would make a busy server send ever
  *  less. */
 const RAN_EMPTY = Number.POSITIVE_INFINITY;
+/** After a retry has run late, the server counts as busy for this time. A slow link then gets what it sends
+ *  in THIN_MILLIS, because it would otherwise be idle for most of each long turn. */
+const BUSY_MILLIS: Millis = 1_000;
 
 /** Sets the kernel's limit on a socket's unsent bytes, and reads the state of its send buffer. */
 export interface UnsentLimiter {
@@ -39,6 +42,7 @@ export class UnsentLimit {
   /** Cancels the timer for `retry`. It is null while no write is held back. */
   #cancelRetry: (() => void) | null = null;
   #heldBackSince: Millis = NEVER;
+  #busyUntil: Millis = 0;
 
   /** `retry` must handle the socket as if it had reported room for more output. */
   constructor(
@@ -67,15 +71,25 @@ export class UnsentLimit {
     if (unsentBytes === 0 && this.#fullSince !== NEVER) this.#adapt(RAN_EMPTY);
     const bytesPerMilli = pacingBytesPerSecond / 1_000 || Number.POSITIVE_INFINITY;
     const promptBytes = bytesPerMilli * UNSENT_MILLIS;
-    const limit = Math.min(Math.max(bytesPerMilli * THIN_MILLIS, THIN_BYTES_MIN), UNSENT_BYTES_MIN);
+    const now = this.clock.now();
+    const thinBytes = Math.max(bytesPerMilli * THIN_MILLIS, THIN_BYTES_MIN);
+    const limit = now < this.#busyUntil ? thinBytes : Math.min(thinBytes, UNSENT_BYTES_MIN);
     this.#uncheckedBytes = promptBytes > UNSENT_BYTES_MIN ? promptBytes : limit - unsentBytes;
     if (this.#uncheckedBytes > 0) return false;
-    const now = this.clock.now();
     this.#heldBackSince = Math.min(this.#heldBackSince, now);
     const halfSentMillis = (unsentBytes - limit / 2) / bytesPerMilli;
     const millis = Math.max(halfSentMillis, (now - this.#heldBackSince) * BACKOFF_FRACTION);
-    this.#cancelRetry = after(this.clock, Math.min(millis, UNSENT_RETRY_MILLIS_MAX), this.retry);
+    this.#retryIn(Math.min(millis, UNSENT_RETRY_MILLIS_MAX));
     return true;
+  }
+
+  #retryIn(millis: Millis): void {
+    const lateAt = this.clock.now() + millis + UNSENT_MILLIS;
+    this.#cancelRetry = after(this.clock, millis, () => {
+      const now = this.clock.now();
+      if (now > lateAt) this.#busyUntil = now + BUSY_MILLIS;
+      this.retry();
+    });
   }
 
   /** Records that the socket accepted `taken` of the `offered` bytes. */

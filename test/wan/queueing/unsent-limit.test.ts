@@ -109,6 +109,37 @@ test.each([
   expect(idleMillis).toBe(0);
 });
 
+test("a slow link stays busy while the server's turns are long, and then gets a short queue again", () => {
+  const bytesPerMilli = 400;
+  let [now, unsentBytes] = [0, 0];
+  let timer: { at: Millis; act: () => void } | null = null;
+  const after = (millis: Millis, act: () => void) => {
+    timer = { at: now + millis, act };
+    return () => {
+      timer = null;
+    };
+  };
+  const tcpInfo = () => ({ unsentBytes, pacingBytesPerSecond: 1_000 * bytesPerMilli });
+  const limiter = { ...recordingIn([]), tcpInfo };
+  const limit: UnsentLimit = new UnsentLimit(limiter, 1, { now: () => now, after }, () => limit.drained());
+  /** Returns the share of the link's rate that is used in ten seconds of such turns. */
+  const usedShare = (turnMillis: Millis): number => {
+    let sentBytes = 0;
+    for (const until = now + 10_000; now < until; now += turnMillis) {
+      if (timer !== null && now >= timer.at) timer.act();
+      for (; unsentBytes < 64 * KIB && !limit.isExceeded(); unsentBytes += 4 * KIB)
+        limit.wrote(4 * KIB, 4 * KIB);
+      const bytes = Math.min(unsentBytes, bytesPerMilli * turnMillis);
+      sentBytes += bytes;
+      unsentBytes -= bytes;
+    }
+    return sentBytes / (bytesPerMilli * 10_000);
+  };
+  expect(usedShare(100)).toBeGreaterThan(0.85);
+  expect(usedShare(1)).toBe(1);
+  expect(unsentBytes).toBeLessThanOrEqual(16 * KIB);
+});
+
 test("a fast link, and one whose rate the kernel does not report, are left to the kernel's own limit", () => {
   expect(saturate(12_500_000).mostUnsentBytes).toBeGreaterThanOrEqual(64 * KIB);
   expect(saturate(6_250, 0).mostUnsentBytes).toBeGreaterThanOrEqual(64 * KIB);
