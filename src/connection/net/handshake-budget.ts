@@ -2,43 +2,60 @@
 // a handshake whenever its socket is readable, and one such *step* can take tens of milliseconds, because the
 // peer chooses the certificates that we verify. A step cannot be interrupted. So each one is timed, and once
 // the turn's time is spent, all handshakes are paused until later turns have made up for the excess. An idle
-// server runs those turns at once, and a busy one spends them on its established connections.
+// server runs those turns at once, and a busy one spends them on its established connections. Meanwhile, new
+// connections wait for their INFO, because an overloaded server would otherwise spend all its time on
+// greeting peers whose handshakes then time out.
 
-import type { Clock, Millis } from "../../lib/clock.ts";
+import { type Clock, cpuMillisOf, type Millis } from "../../lib/clock.ts";
 import { networkOf } from "../session/source-limits.ts";
 
-/** The time for handshakes in one turn. It equals the time for the input of established connections. */
+/** The CPU time for handshakes in one turn. It equals the time for the input of established connections. */
 const HANDSHAKE_MILLIS: Millis = 5;
 
-/** The most time that later turns make up for. A longer step means that the process was stopped during it. */
+/** The most time that later turns make up for. */
 const EXCESS_MILLIS_MAX: Millis = 100;
 
 /** Maximum number of handshakes that resume in one turn. Most only wait for their peer, and cost nothing. */
 const RESUMED_MAX = 32;
 
+/** Bun runs at most this many steps in a turn, and queues the others where we cannot see them. Source:
+ *  MAX_LOW_PRIO_SOCKETS_PER_LOOP_ITERATION in loop.c of uSockets. */
+const BUN_STEPS_MAX = 5;
+
+/** After such a full turn, only this many waiting connections are greeted. A handshake has two steps, so
+ *  Bun's queue then shrinks. */
+const FULL_TURN_GREETINGS_MAX = 2;
+
 /** How long an address is suspect after a failed handshake, and how many such addresses are remembered. */
 const SUSPECT_MILLIS: Millis = 10_000;
 const SUSPECTS_MAX = 4_096;
+
+/** How far a handshake has come. A waiting connection has not even been greeted. Once a handshake has had a
+ *  step, work would be lost if it timed out. */
+export const Progress = { UnderWay: 0, Begun: 1, Waiting: 2 } as const;
+export type Progress = (typeof Progress)[keyof typeof Progress];
+const PROGRESS_COUNT = Object.keys(Progress).length;
 
 /** A handshake, as the budget sees it. */
 export interface PausableHandshake {
   /** The peer's address. */
   readonly ip: string;
-  /** Whether it has had a step, so that work would be lost if it timed out. */
-  readonly isUnderWay: boolean;
+  readonly progress: Progress;
   pause(): void;
-  /** Starts or continues to read the socket. */
+  /** Starts or continues to read the socket. A waiting connection is greeted instead, and then forgotten. */
   resume(): void;
 }
 
 export class HandshakeBudget {
   #leftMillis = HANDSHAKE_MILLIS;
-  /** When the running step began; null between steps. */
+  #greetingsLeft = RESUMED_MAX;
+  #stepCount = 0;
+  /** The thread's CPU time when the running step began; null between steps. */
   #stepAt: Millis | null = null;
   readonly #reading = new Set<PausableHandshake>();
   /** The paused handshakes, in a stack for each rank; see #rankOf(). The newest resumes first, because under
    *  overload the oldest is about to time out. */
-  readonly #paused: readonly PausableHandshake[][] = [[], [], [], []];
+  readonly #paused: readonly PausableHandshake[][] = Array.from({ length: 2 * PROGRESS_COUNT }, () => []);
   /** Until when each address is suspect. The oldest entry comes first. */
   readonly #suspects = new Map<string, Millis>();
 
@@ -49,16 +66,18 @@ export class HandshakeBudget {
     return this.#paused.every((stack) => stack.length === 0);
   }
 
-  /** Resumes a new handshake at once if there is time and no other one waits, and otherwise pauses it. */
+  /** Resumes a new handshake at once if there is time and none waits ahead of it, and otherwise pauses it. */
   add(handshake: PausableHandshake): void {
     this.endStep();
-    if (this.#leftMillis > 0 && this.isIdle) this.#resume(handshake);
+    const rank = this.#rankOf(handshake);
+    const isFirst = this.#paused.every((stack, other) => other > rank || stack.length === 0);
+    if (isFirst && this.#mayResume(handshake)) this.#resume(handshake);
     else this.#pause(handshake);
   }
 
   /** Forgets a handshake that has ended. If it has wasted our time, its address becomes suspect. */
   remove(handshake: PausableHandshake, hasFailed: boolean): void {
-    if (hasFailed && handshake.isUnderWay) this.#suspect(handshake.ip);
+    if (hasFailed && handshake.progress === Progress.UnderWay) this.#suspect(handshake.ip);
     if (!this.#reading.delete(handshake))
       for (const stack of this.#paused) {
         const at = stack.indexOf(handshake);
@@ -72,14 +91,16 @@ export class HandshakeBudget {
   beginStep(handshake: PausableHandshake): boolean {
     if (!this.#reading.has(handshake)) return false;
     this.endStep();
-    this.#stepAt = this.clock.now();
+    this.#stepAt = cpuMillisOf(this.clock);
+    this.#stepCount++;
     return true;
   }
 
   /** Bun does not report the end of a step, so call this whenever other work begins. */
   endStep(): void {
     if (this.#stepAt === null) return;
-    this.#leftMillis = Math.max(-EXCESS_MILLIS_MAX, this.#leftMillis - (this.clock.now() - this.#stepAt));
+    const millis = cpuMillisOf(this.clock) - this.#stepAt;
+    this.#leftMillis = Math.max(-EXCESS_MILLIS_MAX, this.#leftMillis - millis);
     this.#stepAt = null;
     if (this.#leftMillis > 0) return;
     // In reverse, so that they resume in the same order again.
@@ -91,7 +112,9 @@ export class HandshakeBudget {
   renew(): void {
     this.endStep();
     this.#leftMillis = Math.min(HANDSHAKE_MILLIS, this.#leftMillis + HANDSHAKE_MILLIS);
-    for (let count = 0; count < RESUMED_MAX && this.#leftMillis > 0; count++) {
+    this.#greetingsLeft = this.#stepCount < BUN_STEPS_MAX ? RESUMED_MAX : FULL_TURN_GREETINGS_MAX;
+    this.#stepCount = 0;
+    for (let count = 0; count < RESUMED_MAX; count++) {
       const next = this.#takeNext();
       if (next === undefined) return;
       this.#resume(next);
@@ -101,7 +124,8 @@ export class HandshakeBudget {
 
   #takeNext(): PausableHandshake | undefined {
     for (const [rank, stack] of this.#paused.entries())
-      for (let next = stack.pop(); next !== undefined; next = stack.pop()) {
+      for (let next = stack.at(-1); next !== undefined && this.#mayResume(next); next = stack.at(-1)) {
+        stack.pop();
         // Its address may have become suspect while it waited.
         const current = this.#rankOf(next);
         if (current <= rank) return next;
@@ -110,10 +134,14 @@ export class HandshakeBudget {
     return undefined;
   }
 
-  /** Suspect addresses come last. Apart from that, a handshake that is under way comes before a new one. */
-  #rankOf({ ip, isUnderWay }: PausableHandshake): number {
+  #mayResume({ progress }: PausableHandshake): boolean {
+    return this.#leftMillis > 0 && (progress !== Progress.Waiting || this.#greetingsLeft > 0);
+  }
+
+  /** Suspect addresses come last. Apart from that, the handshake that has come furthest is first. */
+  #rankOf({ ip, progress }: PausableHandshake): number {
     const isSuspect = this.clock.now() < (this.#suspects.get(networkOf(ip)) ?? Number.NEGATIVE_INFINITY);
-    return (isSuspect ? 2 : 0) + (isUnderWay ? 0 : 1);
+    return (isSuspect ? PROGRESS_COUNT : 0) + progress;
   }
 
   #pause(handshake: PausableHandshake): void {
@@ -122,7 +150,8 @@ export class HandshakeBudget {
   }
 
   #resume(handshake: PausableHandshake): void {
-    this.#reading.add(handshake);
+    if (handshake.progress === Progress.Waiting) this.#greetingsLeft--;
+    else this.#reading.add(handshake);
     handshake.resume();
   }
 

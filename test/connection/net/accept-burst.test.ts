@@ -2,16 +2,17 @@
 
 import { afterAll, expect, spyOn, test } from "bun:test";
 import { mkdtempSync, rmSync } from "node:fs";
-import { connect } from "node:net";
+import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
 import { Driver } from "../../../src/connection/net/driver.ts";
+import { Progress } from "../../../src/connection/net/handshake-budget.ts";
 import { TlsContext } from "../../../src/connection/tls/context.ts";
 import type { ListenerTls } from "../../../src/connection/tls/settings.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { describeUnless } from "../../lab/skip.ts";
-import { until } from "../../lab/wait.ts";
+import { eventually, until } from "../../lab/wait.ts";
 import { TestServer } from "../../support/test-server.ts";
 import { ALL_CLEAR } from "./fake-core.ts";
 import { tlsOf } from "./scripts.ts";
@@ -42,6 +43,7 @@ function listen(clients: ListenerTls = ALL_CLEAR.clients) {
   driver.start();
   return {
     port,
+    driver,
     started,
     messages: () => published.mock.calls.length,
     turnsWithStarts: () => new Set(turnOfStart).size,
@@ -64,6 +66,34 @@ describeUnless(whyNoCertificates(), "at a listener with TLS", () => {
   afterAll(() => rmSync(dir, { recursive: true }));
   const contextOf = async (name: string) =>
     new TlsContext({ ...(await tlsOf(new Authority(dir, name).tls(`${name}-own`))), timeoutMillis: 30_000 });
+
+  test("a client gets no INFO while earlier handshakes wait, and is closed after ten seconds of that", async () => {
+    await using listener = listen({ context: await contextOf("waiting") });
+    const { clock, core, handshakeBudget } = listener.driver;
+    const renew = spyOn(handshakeBudget, "renew").mockImplementation(() => {});
+    const earlier = { ip: "10.0.0.1", progress: Progress.UnderWay, pause() {}, resume() {} };
+    handshakeBudget.add(earlier);
+    handshakeBudget.beginStep(earlier);
+    for (let i = 0; i < 5; i++) listener.started();
+    const timers: (() => void)[] = [];
+    clock.after = (millis, act) => {
+      if (millis === 10_000) timers.push(act);
+      return () => {};
+    };
+    const received = ["", ""];
+    const sockets: Socket[] = [];
+    for (const at of [0, 1]) {
+      sockets.push(connect(listener.port, "127.0.0.1").on("data", (chunk) => (received[at] += `${chunk}`)));
+      await eventually(() => expect(timers).toHaveLength(at + 1));
+    }
+    expect([...core.sessions.values()]).toEqual([]);
+    timers[0]!();
+    renew.mockRestore();
+    await eventually(() =>
+      expect([sockets[0]!.closed, ...received]).toEqual([true, "", expect.stringMatching(/^INFO /)]),
+    );
+    sockets[1]!.destroy();
+  });
 
   test("a burst of handshakes shares the output time, and all of them succeed", async () => {
     const context = await contextOf("first");

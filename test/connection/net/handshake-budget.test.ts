@@ -1,20 +1,26 @@
 // TLS handshakes share a part of each turn, in virtual time.
 
 import { expect, test } from "bun:test";
-import { HandshakeBudget, type PausableHandshake } from "../../../src/connection/net/handshake-budget.ts";
+import {
+  HandshakeBudget,
+  type PausableHandshake,
+  Progress,
+} from "../../../src/connection/net/handshake-budget.ts";
 
 interface Handshake extends PausableHandshake {
-  isUnderWay: boolean;
+  progress: Progress;
   isPaused: boolean;
   readonly name: string;
   /** The durations of its remaining steps. Its peer answers each step at once. */
   readonly steps: number[];
 }
 
-/** Plays Bun's part: in each turn, it runs a step of every handshake that is not paused. */
+/** Plays Bun's part: in each turn, it runs a step of five handshakes that are not paused. */
 class Loop {
   now = 0;
-  readonly budget = new HandshakeBudget({ now: () => this.now });
+  cpuShare = 1;
+  readonly budget = new HandshakeBudget({ now: () => this.now, cpuMillis: () => this.now * this.cpuShare });
+  readonly greeted: string[] = [];
   readonly ended: string[] = [];
   /** In the order in which they were resumed, as the kernel reports them. */
   readonly #readable = new Set<Handshake>();
@@ -25,7 +31,7 @@ class Loop {
       name,
       ip,
       steps,
-      isUnderWay: false,
+      progress: Progress.Begun,
       isPaused: true,
       pause: () => void this.#readable.delete(Object.assign(handshake, { isPaused: true })),
       resume: () => void this.#readable.add(Object.assign(handshake, { isPaused: false })),
@@ -34,17 +40,26 @@ class Loop {
     return handshake;
   }
 
+  /** A new connection, whose handshake begins when it is greeted. Without steps, its peer stays silent. */
+  connect(name: string, ip: string, ...steps: number[]): void {
+    const greet = (): void => {
+      this.greeted.push(name);
+      if (steps.length > 0) this.add(name, ip, ...steps);
+    };
+    this.budget.add({ ip, progress: Progress.Waiting, pause() {}, resume: greet });
+  }
+
   /** Returns the time that the turn has spent on handshakes. */
   turn(): number {
     const from = this.now;
-    for (const handshake of [...this.#readable]) if (!handshake.isPaused) this.#step(handshake);
+    for (const handshake of [...this.#readable].slice(0, 5)) if (!handshake.isPaused) this.#step(handshake);
     this.budget.renew();
     return this.now - from;
   }
 
   #step(handshake: Handshake): void {
     expect(this.budget.beginStep(handshake)).toBe(true);
-    handshake.isUnderWay = true;
+    handshake.progress = Progress.UnderWay;
     this.now += handshake.steps.shift()!;
     if (handshake.steps.length > 0) return;
     this.#readable.delete(handshake);
@@ -133,4 +148,29 @@ test("an address waits for others for 10 s after a failed handshake, but not aft
   expect([goesFirst("10.0.0.1"), goesFirst("10.0.0.2")]).toEqual([true, false]);
   loop.now += 10_000;
   expect(goesFirst("10.0.0.2")).toBe(true);
+});
+
+test.each([0.5, 4])("with steps of %d ms, an overload greets hardly more peers than can finish", (millis) => {
+  const loop = new Loop();
+  for (let turn = 0; turn < 200; turn++) {
+    for (let i = 0; i < 10; i++) loop.connect("edge", "10.0.0.1", millis, millis);
+    loop.turn();
+    expect(loop.greeted.length - loop.ended.length).toBeLessThanOrEqual(64);
+  }
+  loop.turnsUntil(2_000);
+  expect(loop.ended).toHaveLength(2_000);
+});
+
+test("silent connections do not use up the greetings of a turn", () => {
+  const loop = new Loop();
+  for (let i = 0; i < 20; i++) loop.connect("silent", "10.0.1.1");
+  loop.connect("edge", "10.0.0.1", 0.5, 0.5);
+  expect(loop.turnsUntil(1)).toHaveLength(2);
+});
+
+test("the time in which a CPU limit holds the server up does not pause handshakes", () => {
+  const loop = new Loop();
+  loop.cpuShare = 0.1;
+  for (let i = 0; i < 5; i++) loop.add(`edge${i}`, "10.0.0.1", 5, 5);
+  expect(loop.turnsUntil(5)).toEqual([25, 25]);
 });
