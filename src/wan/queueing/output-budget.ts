@@ -24,7 +24,7 @@ export class OutputBudget {
   #leftMillis = OUTPUT_MILLIS;
   /** When the running job's time is up, or NEVER between jobs. */
   #until = NEVER;
-  /** Since when other work has kept the waiting jobs from running. */
+  /** The thread's CPU time since which other work has kept the waiting jobs from running. */
   #waitingSince: Millis = 0;
 
   constructor(private readonly clock: Clock) {}
@@ -61,7 +61,7 @@ export class OutputBudget {
   }
 
   queue(job: () => void, region: string | null = null): void {
-    if (this.isIdle) this.#waitingSince = this.clock.now();
+    if (this.isIdle) this.#waitingSince = cpuMillisOf(this.clock);
     this.#queue.add(job, region);
   }
 
@@ -75,13 +75,11 @@ export class OutputBudget {
   turn(): void {
     if (!this.isIdle) {
       const { clock } = this;
-      const now = clock.now();
-      const until = now + (now - this.#waitingSince);
-      this.#runQueued();
-      const cpuUntil = cpuMillisOf(clock) + EXTRA_OUTPUT_MILLIS_MAX;
-      while (!this.isIdle && clock.now() + OUTPUT_MILLIS <= until && cpuMillisOf(clock) < cpuUntil)
-        this.#runQueued();
-      this.#waitingSince = clock.now();
+      const now = cpuMillisOf(clock);
+      const until = now + Math.min(now - this.#waitingSince - OUTPUT_MILLIS, EXTRA_OUTPUT_MILLIS_MAX);
+      do this.#runQueued();
+      while (!this.isIdle && cpuMillisOf(clock) <= until);
+      this.#waitingSince = cpuMillisOf(clock);
     }
     this.#leftMillis = OUTPUT_MILLIS;
   }
