@@ -26,6 +26,9 @@ export class InputBudget {
    *  turn is ignored. */
   readonly #regions = new Map<string, { turn: number; until: Millis }>();
   #turn = 0;
+  #readerSince: Millis = 0;
+  /** The time that connections other than trunks have taken; see takeEdgeMillis(). */
+  #edgeMillis: Millis = 0;
 
   constructor(private readonly clock: Clock) {}
 
@@ -34,8 +37,21 @@ export class InputBudget {
   begin(reader: Session, now: Millis): void {
     if (reader === this.reader) return;
     if (this.reader === null) this.#turnUntil = now + INPUT_MILLIS;
-    this.reader = reader;
+    this.#changeReader(reader, now);
     this.#readerUntil = Math.max(this.#turnUntil, this.#ownTimeUntil(reader, now));
+  }
+
+  #changeReader(reader: Session | null, now: Millis): void {
+    if (this.reader?.isTrunk === false) this.#edgeMillis += now - this.#readerSince;
+    this.reader = reader;
+    this.#readerSince = now;
+  }
+
+  /** Returns the time that clients and edge servers have taken since the last call. */
+  takeEdgeMillis(): Millis {
+    const millis = this.#edgeMillis;
+    this.#edgeMillis = 0;
+    return millis;
   }
 
   #ownTimeUntil({ region, isUrgent }: Session, now: Millis): Millis {
@@ -67,10 +83,10 @@ export class InputBudget {
     return this.clock.now() >= this.#turnUntil;
   }
 
-  /** Restores the full time budget. The driver calls it twice in a turn: before it processes deferred input,
-   *  and before the next socket reads. */
+  /** Restores the full time budget. The driver calls it between the parts of a turn: the reads of the
+   *  sockets, the flush, and the processing of deferred input. */
   renew(): void {
-    this.reader = null;
+    if (this.reader !== null) this.#changeReader(null, this.clock.now());
     this.#turn++;
     this.#turnUntil = this.#readerUntil = NEVER;
   }

@@ -18,6 +18,9 @@ const READ_MILLIS: Millis = 2;
  *  because no output is written while a CPU limit holds the process up. */
 const STALL_MILLIS: Millis = 40;
 
+/** The most CPU time that readTrunks() adds to a turn. */
+const TRUNK_MILLIS_MAX: Millis = 20;
+
 export class DeferredLinks {
   readonly #links = new TurnQueue<Link>();
   /** For each paused sender: the receivers that it waits for, and until which CPU time. */
@@ -79,11 +82,31 @@ export class DeferredLinks {
       const hasTime = now < until || (isShort && !link.mustWait) || link.session?.isUrgent === true;
       // A link that is paused for backpressure keeps its place in the queue. So when several links send to
       // the same full receiver, they alternate as room becomes free.
-      const mayRead = hasTime && !link.awaitsRoom && !this.#isStalled(link);
+      const mayRead = hasTime && this.#mayRead(link);
       // Drain a closed link even without time left. Draining only frees the link's buffered input, which no
       // memory limit covers after the close.
       if (link.isClosed || mayRead) this.#drain(link, millis);
     }
+  }
+
+  /** Gives gateways, routes and hubs as much time as clients and edge servers have taken (`edgeMillis`). One
+   *  such trunk carries the responses to all their requests. With the share of a single connection, it would
+   *  fall behind, and an overloaded server would forward ever more requests and complete ever fewer. */
+  readTrunks(edgeMillis: Millis): void {
+    if (this.#links.size === 0 || edgeMillis < READ_MILLIS) return;
+    const { clock, inputBudget } = this.driver;
+    const until = clock.now() + edgeMillis;
+    const cpuUntil = cpuMillisOf(clock) + TRUNK_MILLIS_MAX;
+    while (clock.now() < until && cpuMillisOf(clock) < cpuUntil) {
+      const trunk = Iterator.from(this.#links).find((link) => link.session?.isTrunk && this.#mayRead(link));
+      if (trunk === undefined) return;
+      this.#drain(trunk, 0);
+      inputBudget.renew();
+    }
+  }
+
+  #mayRead(link: Link): boolean {
+    return !link.awaitsRoom && !this.#isStalled(link);
   }
 
   #isStalled(link: Link): boolean {

@@ -184,6 +184,10 @@ export abstract class LeafSession extends CompressibleSession {
   /** Whether this server dialed the connection. */
   abstract readonly solicited: boolean;
 
+  override get isTrunk(): boolean {
+    return this.solicited;
+  }
+
   /** The handshake and the handling of -ERR differ between accepted and solicited connections. */
   protected abstract readonly handshake: { takes(op: Op, now: Millis): boolean };
   protected abstract onError(text: string): void;

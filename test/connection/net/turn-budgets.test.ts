@@ -320,6 +320,33 @@ test("however many connections have deferred input, each reads one slow line bey
   expect(other.take()).toBe("PONG\r\nPONG\r\n");
 });
 
+test("once the time of a turn is spent, a large read waits, although the fast path could take it all", () => {
+  const hub = new SlowServer();
+  const [subscriber, busy, publisher] = [
+    hub.client("SUB a 1\r\n"),
+    hub.slowLines(hub.client()),
+    hub.client(),
+  ];
+  const lines = (verb: string): string => `${verb} 1\r\nx\r\n`.repeat(20_000);
+  busy.send("PING\r\n".repeat(10));
+  publisher.send(lines("PUB a"));
+  expect([publisher.isPaused, subscriber.session.egress.pendingBytes]).toEqual([true, 0]);
+  hub.settle();
+  expect(subscriber.take()).toBe(lines("MSG a 1"));
+});
+
+test("a gateway gets about as much time for its input as ten busy clients together", () => {
+  const hub = new SlowServer();
+  const [gateway, clients] = [hub.inbound("west"), Array.from({ length: 10 }, () => hub.client())];
+  for (const socket of [gateway, ...clients]) hub.slowLines(socket).send("PING\r\n".repeat(5_000));
+  hub.driver.turn();
+  const pongsOf = (sockets: MemorySocket[]) =>
+    sockets.flatMap((one) => one.take().match(/PONG/g) ?? []).length;
+  pongsOf([gateway, ...clients]);
+  for (let i = 0; i < 100; i++) hub.driver.turn();
+  expect(pongsOf([gateway]) / pongsOf(clients)).toBeWithin(0.8, 1.4);
+});
+
 test("heartbeats that have queued up are read together, although the turn has no time left", () => {
   const hub = new SlowServer();
   const [busy, urgent] = [hub.slowLines(hub.client()), hub.slowLines(hub.client())];
