@@ -57,6 +57,11 @@ export function whyNotOnPath(...tools: string[]): string | undefined {
   return tools.map((tool) => whyNo(tool, Bun.which(tool))).find((why) => why !== undefined);
 }
 
+export function whyNoMountNamespace(): string | undefined {
+  const canMount = () => Bun.spawnSync(["unshare", "--mount", "true"]).success;
+  return whyNotOnPath("unshare") ?? (canMount() ? undefined : "a mount namespace needs root");
+}
+
 export function whyNoLinux(): string | undefined {
   return process.platform === "linux" ? undefined : "this is not Linux";
 }

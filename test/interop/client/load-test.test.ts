@@ -24,11 +24,9 @@ const BENCH = [...ISTHMUS_COMMAND, "bench"];
 
 /** Starts the command in a process group of its own, as a shell does. `flags` are separated by spaces. */
 function start(flags: string, command: readonly string[] = BENCH) {
-  const child = Bun.spawn([...command, ...flags.split(" ")], {
-    cwd: REPO_ROOT,
-    stderr: "pipe",
-    detached: true,
-  });
+  // Bun's `detached` would also begin a session, in which the command would outlive an interrupted run.
+  const inGroup = ["perl", "-e", "setpgrp; exec @ARGV", "--"];
+  const child = Bun.spawn([...inGroup, ...command, ...flags.split(" ")], { cwd: REPO_ROOT, stderr: "pipe" });
   // The generator's processes inherit standard error, so it closes only when they have all ended.
   const ended = Promise.all([child.stdout.text(), child.stderr.text(), child.exited]).then(
     ([text, error, code]) => ({ text, error, code, report: () => JSON.parse(text) as LoadReport }),

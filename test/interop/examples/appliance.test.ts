@@ -11,7 +11,7 @@ import { isthmus } from "../../lab/admin.ts";
 import { ISTHMUS_COMMAND, startWithFile } from "../../lab/member.ts";
 import { onFreePorts } from "../../lab/ports.ts";
 import { guardProcesses, type ServerProcess } from "../../lab/process.ts";
-import { ALLOWED_SKIPS, testUnless } from "../../lab/skip.ts";
+import { ALLOWED_SKIPS, testUnless, whyNoMountNamespace } from "../../lab/skip.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
 import { eventually } from "../../lab/wait.ts";
@@ -104,8 +104,7 @@ testUnless(installed, "outside a service, the socket is in the home folder until
   expect(`${Bun.spawnSync(homeless, { timeout: 20_000 }).stderr}`).toContain("set admin to a path instead");
 });
 
-const canMount = Bun.which("unshare") !== null && Bun.spawnSync([...withRun(), "true"]).success;
-const noMount = canMount ? undefined : "a mount namespace needs root and unshare";
+const noMount = whyNoMountNamespace();
 testUnless(noMount, "in a service or container, the socket is in /run/isthmus", async () => {
   const command = [...withRun("/run/isthmus"), "env", `HOME=${dir}`, ...ISTHMUS_COMMAND];
   const server = await start(command, "appliance.yaml", TEXT);

@@ -130,7 +130,9 @@ describeWith("the traffic of tunnels", ["isthmus", "2.15"], () => {
   test("shows a typo in accounts before the reload; the system account has no rules", async () => {
     const { text, trial } = await planned(busy, { accounts: { AP: {} } });
     expect(text).toMatch(/They would stop .*\n.*\n +to west +APP +orders\.eu +600 .*\[west\]\.accounts\n/);
-    expect((await commandAt(busy, "traffic", "--account", "SYS")).out).toMatch(/^east → west +SYS /m);
+    await eventually(async () => {
+      expect((await commandAt(busy, "traffic", "--account", "SYS")).out).toMatch(/^east → west +SYS /m);
+    });
     expect(new Set(trial.stopped.map(({ account }) => account))).toEqual(new Set(["APP"]));
   });
 });

@@ -11,7 +11,7 @@ import { monitor } from "../../lab/monitoring/endpoints.ts";
 import { outbound } from "../../lab/monitoring/gatewayz.ts";
 import { freePorts, loopback } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
-import { describeUnless } from "../../lab/skip.ts";
+import { describeUnless, whyNoMountNamespace } from "../../lab/skip.ts";
 import { HostTunnel } from "../../lab/topology/host-tunnel.ts";
 import { useWorld } from "../../lab/topology/sides.ts";
 import { until } from "../../lab/wait.ts";
@@ -25,8 +25,7 @@ function withHosts(file: string): string[] {
   return ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', file];
 }
 
-const canMount = Bun.which("unshare") !== null && Bun.spawnSync([...withHosts("/dev/null"), "true"]).success;
-const noMount = canMount ? undefined : "a mount namespace needs root and unshare";
+const noMount = whyNoMountNamespace();
 
 describeUnless(whyNoTunnels() ?? noMount, "a region with one name for three addresses", () => {
   const world = useWorld("each");

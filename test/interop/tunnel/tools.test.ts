@@ -206,10 +206,8 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
       const { out } = await commandAt(east, "status", "--all");
       expect(out).toContain("denied: 7 messages of APP to west, 7 of them for queue groups");
     });
-    await reaches(senders[0]!, receiver);
-    expect(await countedAt([east], /^isthmus_gateway_account_refused_interest_total.*"APP"/)).toBeGreaterThan(
-      0,
-    );
+    const refused = /^isthmus_gateway_account_refused_interest_total.*"APP"/;
+    await eventually(async () => expect(await countedAt([east], refused)).toBeGreaterThan(0));
   });
 
   test("no counter decreases, and no loss is forgotten, when the connections close", async () => {

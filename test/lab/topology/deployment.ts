@@ -10,6 +10,7 @@ import { findingsOf } from "../../../src/monitoring/api/status.ts";
 import { whyNoCertificates } from "../certificates.ts";
 import { startWithFile } from "../member.ts";
 import type { ServerProcess } from "../process.ts";
+import { whyNoMountNamespace } from "../skip.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../tools/nats-server.ts";
 
 interface Started {
@@ -20,9 +21,7 @@ interface Started {
 
 /** Why deployments can't be started on this machine; undefined if they can. */
 export function whyNoDeployment(): string | undefined {
-  if (process.getuid?.() !== 0 || Bun.which("unshare") === null)
-    return "names of servers need root and unshare";
-  return whyNoCertificates() ?? whyMissing("2.15");
+  return whyNoMountNamespace() ?? whyNoCertificates() ?? whyMissing("2.15");
 }
 
 export class Deployment {
