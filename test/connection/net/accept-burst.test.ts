@@ -67,9 +67,9 @@ describeUnless(whyNoCertificates(), "at a listener with TLS", () => {
   const contextOf = async (name: string) =>
     new TlsContext({ ...(await tlsOf(new Authority(dir, name).tls(`${name}-own`))), timeoutMillis: 30_000 });
 
-  test("a client gets no INFO while earlier handshakes wait, and is closed after ten seconds of that", async () => {
-    await using listener = listen({ context: await contextOf("waiting") });
-    const { clock, core, handshakeBudget } = listener.driver;
+  /** Connects two clients while handshakes are behind, which they are until `renew` is restored. */
+  async function connectWaiting(listener: ReturnType<typeof listen>) {
+    const { clock, handshakeBudget } = listener.driver;
     const renew = spyOn(handshakeBudget, "renew").mockImplementation(() => {});
     const earlier = { ip: "10.0.0.1", progress: Progress.UnderWay, pause() {}, resume() {} };
     handshakeBudget.add(earlier);
@@ -86,7 +86,23 @@ describeUnless(whyNoCertificates(), "at a listener with TLS", () => {
       sockets.push(connect(listener.port, "127.0.0.1").on("data", (chunk) => (received[at] += `${chunk}`)));
       await eventually(() => expect(timers).toHaveLength(at + 1));
     }
-    expect([...core.sessions.values()]).toEqual([]);
+    return { renew, timers, received, sockets };
+  }
+
+  test("a client that waits for its INFO gets no session once its listener has closed", async () => {
+    await using listener = listen({ context: await contextOf("closed"), handshakeFirst: false });
+    const { renew, received, sockets } = await connectWaiting(listener);
+    for (const socket of sockets) socket.on("error", () => {});
+    listener.driver.stopListening();
+    renew.mockRestore();
+    await until("both are greeted or closed", () => sockets.every((one) => one.closed || one.bytesRead > 0));
+    expect([received, [...listener.driver.core.sessions.values()]]).toEqual([["", ""], []]);
+  });
+
+  test("a client gets no INFO while earlier handshakes wait, and is closed after ten seconds of that", async () => {
+    await using listener = listen({ context: await contextOf("waiting"), handshakeFirst: false });
+    const { renew, timers, received, sockets } = await connectWaiting(listener);
+    expect([...listener.driver.core.sessions.values()]).toEqual([]);
     timers[0]!();
     renew.mockRestore();
     await eventually(() =>
