@@ -384,6 +384,17 @@ test("a login that arrived in time does not time out while it waits for its turn
   );
 });
 
+test.each([10, 100])("a login with %d kB of messages behind it does not time out on a busy server", (kB) => {
+  const hub = new SlowServer();
+  const [busy, client] = [hub.slowLines(hub.client()), hub.unauthenticated()];
+  busy.send("PING\r\n".repeat(10));
+  client.send('CONNECT {"verbose":false}\r\n', "PUB a 0\r\n\r\n".repeat(kB * 91));
+  hub.server.now += 3_000;
+  hub.server.core.tick(hub.server.now);
+  hub.settle();
+  expect([client.session.closing, client.session.isUnauthenticated]).toEqual([null, false]);
+});
+
 test("a resumable link ends if its peer floods it with acknowledgements that make no progress", () => {
   const leaf = new SlowServer().resumable();
   const repeated = (count: number): Buffer => Buffer.alloc(count * 9, acknowledgeFrame(0));
