@@ -335,6 +335,17 @@ test("once the time of a turn is spent, a large read waits, although the fast pa
   expect(subscriber.take()).toBe(lines("MSG a 1"));
 });
 
+test.each([100, 60_000])("a message of %d bytes does not wait behind the floods of others", (bytes) => {
+  const hub = new SlowServer();
+  const [subscriber, publisher] = [hub.client("SUB a 1\r\n"), hub.client()];
+  const floods = Array.from({ length: 200 }, () => hub.slowLines(hub.client()));
+  for (const flood of floods) flood.send("PING\r\n".repeat(1_000));
+  publisher.send(`PUB a ${bytes}\r\n${PAYLOAD.slice(0, bytes)}\r\n`);
+  let turns = 0;
+  for (; subscriber.written.length === 0; turns++) hub.driver.turn();
+  expect(turns).toBe(1);
+});
+
 test("a gateway gets about as much time for its input as ten busy clients together", () => {
   const hub = new SlowServer();
   const [gateway, clients] = [hub.inbound("west"), Array.from({ length: 10 }, () => hub.client())];
