@@ -320,7 +320,7 @@ test("however many connections have deferred input, each reads one slow line bey
   expect(other.take()).toBe("PONG\r\nPONG\r\n");
 });
 
-test("once the time of a turn is spent, a large read waits, although the fast path could take it all", () => {
+test("once the time of a turn is spent, the fast path takes only a part of a large read", () => {
   const hub = new SlowServer();
   const [subscriber, busy, publisher] = [
     hub.client("SUB a 1\r\n"),
@@ -329,22 +329,28 @@ test("once the time of a turn is spent, a large read waits, although the fast pa
   ];
   const lines = (verb: string): string => `${verb} 1\r\nx\r\n`.repeat(20_000);
   busy.send("PING\r\n".repeat(10));
+  // The fast path takes a millisecond for 10 kB.
+  const { egress } = subscriber.session;
+  hub.driver.clock.now = () => hub.server.now + egress.position / 10_000;
   publisher.send(lines("PUB a"));
-  expect([publisher.isPaused, subscriber.session.egress.pendingBytes]).toEqual([true, 0]);
+  expect(egress.pendingBytes).toBeWithin(1, 64 * 1024);
   hub.settle();
   expect(subscriber.take()).toBe(lines("MSG a 1"));
 });
 
-test.each([100, 60_000])("a message of %d bytes does not wait behind the floods of others", (bytes) => {
-  const hub = new SlowServer();
-  const [subscriber, publisher] = [hub.client("SUB a 1\r\n"), hub.client()];
-  const floods = Array.from({ length: 200 }, () => hub.slowLines(hub.client()));
-  for (const flood of floods) flood.send("PING\r\n".repeat(1_000));
-  publisher.send(`PUB a ${bytes}\r\n${PAYLOAD.slice(0, bytes)}\r\n`);
-  let turns = 0;
-  for (; subscriber.written.length === 0; turns++) hub.driver.turn();
-  expect(turns).toBe(1);
-});
+test.each([100, 60_000, 500_000])(
+  "a message of %d bytes does not wait behind the floods of others",
+  (bytes) => {
+    const hub = new SlowServer();
+    const [subscriber, publisher] = [hub.client("SUB a 1\r\n"), hub.client()];
+    const floods = Array.from({ length: 200 }, () => hub.slowLines(hub.client()));
+    for (const flood of floods) flood.send("PING\r\n".repeat(1_000));
+    const before = subscriber.session.egress.position;
+    hub.driver.clock.now = () => (hub.server.now += 0.1);
+    publisher.send(`PUB a ${bytes}\r\n${PAYLOAD.slice(0, bytes)}\r\n`);
+    expect(subscriber.session.egress.position).toBeGreaterThan(before + bytes);
+  },
+);
 
 test("a gateway gets about as much time for its input as ten busy clients together", () => {
   const hub = new SlowServer();
