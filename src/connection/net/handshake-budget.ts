@@ -32,15 +32,15 @@ const SUSPECTS_MAX = 4_096;
 
 /** How far a handshake has come. A waiting connection has not even been greeted. Once a handshake has had a
  *  step, work would be lost if it timed out. */
-export const Progress = { UnderWay: 0, Begun: 1, Waiting: 2 } as const;
-export type Progress = (typeof Progress)[keyof typeof Progress];
-const PROGRESS_COUNT = Object.keys(Progress).length;
+export const HandshakeStage = { UnderWay: 0, Begun: 1, Waiting: 2 } as const;
+export type HandshakeStage = (typeof HandshakeStage)[keyof typeof HandshakeStage];
+const STAGE_COUNT = Object.keys(HandshakeStage).length;
 
 /** A handshake, as the budget sees it. */
 export interface PausableHandshake {
   /** The peer's address. */
   readonly ip: string;
-  readonly progress: Progress;
+  readonly stage: HandshakeStage;
   pause(): void;
   /** Starts or continues to read the socket. A waiting connection is greeted instead, and then forgotten. */
   resume(): void;
@@ -55,7 +55,7 @@ export class HandshakeBudget {
   readonly #reading = new Set<PausableHandshake>();
   /** The paused handshakes, in a stack for each rank; see #rankOf(). The newest resumes first, because under
    *  overload the oldest is about to time out. */
-  readonly #paused: readonly PausableHandshake[][] = Array.from({ length: 2 * PROGRESS_COUNT }, () => []);
+  readonly #paused: readonly PausableHandshake[][] = Array.from({ length: 2 * STAGE_COUNT }, () => []);
   /** Until when each address is suspect. The oldest entry comes first. */
   readonly #suspects = new Map<string, Millis>();
 
@@ -77,7 +77,7 @@ export class HandshakeBudget {
 
   /** Forgets a handshake that has ended. If it has wasted our time, its address becomes suspect. */
   remove(handshake: PausableHandshake, hasFailed: boolean): void {
-    if (hasFailed && handshake.progress === Progress.UnderWay) this.#suspect(handshake.ip);
+    if (hasFailed && handshake.stage === HandshakeStage.UnderWay) this.#suspect(handshake.ip);
     if (!this.#reading.delete(handshake))
       for (const stack of this.#paused) {
         const at = stack.indexOf(handshake);
@@ -134,14 +134,14 @@ export class HandshakeBudget {
     return undefined;
   }
 
-  #mayResume({ progress }: PausableHandshake): boolean {
-    return this.#leftMillis > 0 && (progress !== Progress.Waiting || this.#greetingsLeft > 0);
+  #mayResume({ stage }: PausableHandshake): boolean {
+    return this.#leftMillis > 0 && (stage !== HandshakeStage.Waiting || this.#greetingsLeft > 0);
   }
 
   /** Suspect addresses come last. Apart from that, the handshake that has come furthest is first. */
-  #rankOf({ ip, progress }: PausableHandshake): number {
+  #rankOf({ ip, stage }: PausableHandshake): number {
     const isSuspect = this.clock.now() < (this.#suspects.get(networkOf(ip)) ?? Number.NEGATIVE_INFINITY);
-    return (isSuspect ? PROGRESS_COUNT : 0) + progress;
+    return (isSuspect ? STAGE_COUNT : 0) + stage;
   }
 
   #pause(handshake: PausableHandshake): void {
@@ -150,7 +150,7 @@ export class HandshakeBudget {
   }
 
   #resume(handshake: PausableHandshake): void {
-    if (handshake.progress === Progress.Waiting) this.#greetingsLeft--;
+    if (handshake.stage === HandshakeStage.Waiting) this.#greetingsLeft--;
     else this.#reading.add(handshake);
     handshake.resume();
   }

@@ -9,7 +9,7 @@ import { Link } from "../link/link.ts";
 import type { CloseReason } from "../session/close.ts";
 import { CLOSED_IN_HANDSHAKE, type ServerNames, type TlsContext } from "../tls/context.ts";
 import type { Driver } from "./driver.ts";
-import { type PausableHandshake, Progress } from "./handshake-budget.ts";
+import { HandshakeStage, type PausableHandshake } from "./handshake-budget.ts";
 import { addressOf, socketHandlers } from "./socket-handlers.ts";
 
 /** Parameters of one handshake, and its result: either done or failed is called, once. */
@@ -69,8 +69,8 @@ class RunningHandshake implements PausableHandshake {
     this.#cancelTimer = after(driver.clock, timeoutMillis, () => this.#end("i/o timeout"));
   }
 
-  get progress(): Progress {
-    return this.#receivedBytes > 0 ? Progress.UnderWay : Progress.Begun;
+  get stage(): HandshakeStage {
+    return this.#receivedBytes > 0 ? HandshakeStage.UnderWay : HandshakeStage.Begun;
   }
 
   pause(): void {

@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectTls } from "node:tls";
 import { Driver } from "../../../src/connection/net/driver.ts";
-import { Progress } from "../../../src/connection/net/handshake-budget.ts";
+import { HandshakeStage } from "../../../src/connection/net/handshake-budget.ts";
 import { TlsContext } from "../../../src/connection/tls/context.ts";
 import type { ListenerTls } from "../../../src/connection/tls/settings.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
@@ -71,7 +71,7 @@ describeUnless(whyNoCertificates(), "at a listener with TLS", () => {
   async function connectWaiting(listener: ReturnType<typeof listen>) {
     const { clock, handshakeBudget } = listener.driver;
     const renew = spyOn(handshakeBudget, "renew").mockImplementation(() => {});
-    const earlier = { ip: "10.0.0.1", progress: Progress.UnderWay, pause() {}, resume() {} };
+    const earlier = { ip: "10.0.0.1", stage: HandshakeStage.UnderWay, pause() {}, resume() {} };
     handshakeBudget.add(earlier);
     handshakeBudget.beginStep(earlier);
     for (let i = 0; i < 5; i++) listener.started();

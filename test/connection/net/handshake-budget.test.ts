@@ -3,12 +3,12 @@
 import { expect, test } from "bun:test";
 import {
   HandshakeBudget,
+  HandshakeStage,
   type PausableHandshake,
-  Progress,
 } from "../../../src/connection/net/handshake-budget.ts";
 
 interface Handshake extends PausableHandshake {
-  progress: Progress;
+  stage: HandshakeStage;
   isPaused: boolean;
   readonly name: string;
   /** The durations of its remaining steps. Its peer answers each step at once. */
@@ -31,7 +31,7 @@ class Loop {
       name,
       ip,
       steps,
-      progress: Progress.Begun,
+      stage: HandshakeStage.Begun,
       isPaused: true,
       pause: () => void this.#readable.delete(Object.assign(handshake, { isPaused: true })),
       resume: () => void this.#readable.add(Object.assign(handshake, { isPaused: false })),
@@ -46,7 +46,7 @@ class Loop {
       this.greeted.push(name);
       if (steps.length > 0) this.add(name, ip, ...steps);
     };
-    this.budget.add({ ip, progress: Progress.Waiting, pause() {}, resume: greet });
+    this.budget.add({ ip, stage: HandshakeStage.Waiting, pause() {}, resume: greet });
   }
 
   /** Returns the time that the turn has spent on handshakes. */
@@ -59,7 +59,7 @@ class Loop {
 
   #step(handshake: Handshake): void {
     expect(this.budget.beginStep(handshake)).toBe(true);
-    handshake.progress = Progress.UnderWay;
+    handshake.stage = HandshakeStage.UnderWay;
     this.now += handshake.steps.shift()!;
     if (handshake.steps.length > 0) return;
     this.#readable.delete(handshake);
