@@ -118,8 +118,9 @@ export abstract class Scanner {
 
   /** @hot Makes the unparsed input readable for WebAssembly, by copying it to the arena unless it is there
    *  already. Returns the number of unparsed bytes in the arena. It copies nothing and returns 0 while a
-   *  frame is known to be incomplete, and while messages are large. */
-  stage(): number {
+   *  frame is known to be incomplete, and while messages are large. It takes at most `bytesMax` bytes from
+   *  the chunk. */
+  stage(bytesMax = this.arena.inputBytes): number {
     const { bytes, inputBytes } = this.arena;
     if (this.buf === bytes) return this.end - this.at;
     const unparsed = this.end - this.at + this.#leftBytes;
@@ -129,7 +130,7 @@ export abstract class Scanner {
     const rest = copyBytes(this.buf, this.at, this.end, bytes, 0);
     this.#moveWindow(bytes, 0, rest);
     this.#freeLargeRest();
-    this.#append(Math.min(this.#leftBytes, inputBytes - rest));
+    this.#append(Math.min(this.#leftBytes, inputBytes - rest, bytesMax));
     bytes[this.end] = 0; // This sentinel stops WebAssembly's loops that scan a word.
     this.#need = 0;
     this.#isStarved = false;

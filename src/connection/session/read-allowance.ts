@@ -8,6 +8,7 @@ const UNLIMITED = Number.POSITIVE_INFINITY;
 
 interface TimeLimit {
   isOver(): boolean;
+  readonly isSpent: boolean;
 }
 
 export class ReadAllowance {
@@ -51,6 +52,11 @@ export class ReadAllowance {
   /** Whether the connection has used up its time in this turn. */
   get isOutOfTime(): boolean {
     return this.#time?.isOver() === true;
+  }
+
+  /** Whether all connections together have used up the time of this turn. */
+  get isTurnSpent(): boolean {
+    return this.#time?.isSpent === true;
   }
 
   /** @hot Uses one line. Returns false if none was left. */

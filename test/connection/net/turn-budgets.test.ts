@@ -321,28 +321,62 @@ test("however many connections have deferred input, each reads one slow line bey
 });
 
 test("once the time of a turn is spent, the fast path takes only a part of a large read", () => {
-  const hub = new SlowServer();
+  const hub = new SlowServer({ fastPath: true });
   const [subscriber, busy, publisher] = [
     hub.client("SUB a 1\r\n"),
     hub.slowLines(hub.client()),
-    hub.client(),
+    hub.client("", { pedantic: false }),
   ];
   const lines = (verb: string): string => `${verb} 1\r\nx\r\n`.repeat(20_000);
-  busy.send("PING\r\n".repeat(10));
+  // These messages put the subject into the fast path's cache.
+  publisher.send(lines("PUB a"));
+  hub.settle();
+  subscriber.take();
   // The fast path takes a millisecond for 10 kB.
   const { egress } = subscriber.session;
   hub.driver.clock.now = () => hub.server.now + egress.position / 10_000;
+  busy.send("PING\r\n".repeat(10));
+  const before = egress.position;
   publisher.send(lines("PUB a"));
-  expect(egress.pendingBytes).toBeWithin(1, 64 * 1024);
+  expect(egress.position - before).toBeWithin(1, 64 * 1024);
   hub.settle();
   expect(subscriber.take()).toBe(lines("MSG a 1"));
+});
+
+test.each([
+  ["one block", 1],
+  ["many small blocks", 100],
+])("once the time of a turn is spent, an edge server's read of %s is divided too", (_, count) => {
+  const hub = new SlowServer({ fastPath: true });
+  const [subscriber, busy, edge] = [hub.client("SUB a 1\r\n"), hub.slowLines(hub.client()), hub.leaf()];
+  edge.send(`${connectOf("S")}\r\n`);
+  hub.settle();
+  (edge.session as LeafSession).decoder = new S2Decoder(2 ** 20);
+  const encoder = new S2Encoder("s2_fast");
+  const blockOf = (messages: number): Uint8Array => {
+    const plain = Buffer.from("LMSG a 10\r\n0123456789\r\n".repeat(messages));
+    const block = new Uint8Array(encoder.maxBytes(plain.length));
+    return block.subarray(0, encoder.encode(plain, 0, plain.length, block, 0));
+  };
+  // These messages put the subject into the fast path's cache.
+  edge.send(blockOf(1_000));
+  hub.settle();
+  subscriber.take();
+  const { egress } = subscriber.session;
+  hub.driver.clock.now = () => hub.server.now + egress.position / 10_000;
+  busy.send("PING\r\n".repeat(10));
+  const before = egress.position;
+  edge.send(...Array.from({ length: count }, () => blockOf(40_000 / count)));
+  expect(egress.position - before).toBeWithin(1, 128 * 1024);
+  hub.settle();
+  expect(subscriber.take()).toBe("MSG a 1 10\r\n0123456789\r\n".repeat(40_000));
 });
 
 test.each([100, 60_000, 500_000])(
   "a message of %d bytes does not wait behind the floods of others",
   (bytes) => {
-    const hub = new SlowServer();
-    const [subscriber, publisher] = [hub.client("SUB a 1\r\n"), hub.client()];
+    const hub = new SlowServer({ fastPath: true });
+    const [subscriber, publisher] = [hub.client("SUB a 1\r\n"), hub.client("", { pedantic: false })];
     const floods = Array.from({ length: 200 }, () => hub.slowLines(hub.client()));
     for (const flood of floods) flood.send("PING\r\n".repeat(1_000));
     const before = subscriber.session.egress.position;
