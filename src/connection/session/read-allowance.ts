@@ -6,6 +6,10 @@
 
 const UNLIMITED = Number.POSITIVE_INFINITY;
 
+/** The fast path does not watch the time, and a large read can take it ten milliseconds. A smaller read than
+ *  this is never late, because keeping its rest for another turn would cost more than forwarding it. */
+const LATE_READ_BYTES = 64 * 1024;
+
 interface TimeLimit {
   isOver(): boolean;
   readonly isSpent: boolean;
@@ -15,6 +19,8 @@ export class ReadAllowance {
   #lines = UNLIMITED;
   #time: TimeLimit | null = null;
   #unread: Uint8Array | null = null;
+  /** The input of the current grant, after decompression. */
+  #plainBytes = 0;
 
   // ---- for the link ----
 
@@ -22,6 +28,7 @@ export class ReadAllowance {
   grant(lines: number, time: TimeLimit | null): void {
     this.#lines = lines;
     this.#time = time;
+    this.#plainBytes = 0;
   }
 
   /** Ends the grant, and returns the number of unused lines, which is 0 or less if all were used. */
@@ -54,9 +61,11 @@ export class ReadAllowance {
     return this.#time?.isOver() === true;
   }
 
-  /** Whether all connections together have used up the time of this turn. */
-  get isTurnSpent(): boolean {
-    return this.#time?.isSpent === true;
+  /** Counts further input of this grant. Returns whether the read is now late, which means that it is large
+   *  and that all connections together have used up the time of this turn. */
+  isLateAfter(plainBytes: number): boolean {
+    this.#plainBytes += plainBytes;
+    return this.#plainBytes > LATE_READ_BYTES && this.#time?.isSpent === true;
   }
 
   /** @hot Uses one line. Returns false if none was left. */

@@ -3,7 +3,6 @@
 
 import { ProtocolSession } from "../../connection/session/protocol-session.ts";
 import type { Millis } from "../../lib/clock.ts";
-import { Count } from "../../lib/counters.ts";
 import { S2_BLOCK_BYTES_MAX, S2_UNKNOWN_BLOCK_BYTES_MAX } from "../../lib/limits.ts";
 import { S2Decoder } from "../../protocol/s2/s2-decoder.ts";
 import { S2Encoder } from "../../protocol/s2/s2-encoder.ts";
@@ -24,6 +23,7 @@ export abstract class CompressibleSession extends ProtocolSession {
   encoder: S2Encoder | null = null;
   /** The options by which s2_auto selects a level from the round-trip time; null if the level is fixed. */
   #levels: CompressionOptions | null = null;
+  readonly #mayDecode = (): boolean => this.allowance.hasLines;
 
   /** Like `compression`, but s2_better and s2_best count as s2_fast, because the encoder has one level. */
   get shownCompression(): string {
@@ -41,22 +41,11 @@ export abstract class CompressibleSession extends ProtocolSession {
     // stream begins with this byte.
     if (this.decoder?.inBytes === 0 && chunk[0] === MINUS) this.decoder = null;
     if (this.decoder === null) return this.read(chunk, now);
-    const fault = this.decoder.feed(chunk, (plain) => this.read(plain, now), this.#mayDecode(this.decoder));
+    const fault = this.decoder.feed(chunk, (plain) => this.read(plain, now), this.#mayDecode);
     if (fault === null || this.closing !== null) return;
     this.log.error(`${this.name} - Invalid compression: ${fault}`, { ...this.fields, reason: "Parse Error" });
     this.lastError = fault;
     this.close("Parse Error");
-  }
-
-  /** Returns the condition under which the current read continues after a block. A late read takes at least
-   *  one message, so that a single large one does not wait behind the floods of other connections. */
-  #mayDecode(decoder: S2Decoder): () => boolean {
-    const { allowance, counters } = this;
-    const { outBytes } = decoder;
-    const messages = counters[Count.InMessages];
-    return () =>
-      allowance.hasLines &&
-      (counters[Count.InMessages] === messages || !this.isLate(decoder.outBytes - outBytes));
   }
 
   /** Returns the mode to use, given the mode `theirs` that the peer has announced. If that mode is unknown,

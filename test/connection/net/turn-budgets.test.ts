@@ -345,7 +345,7 @@ test("once the time of a turn is spent, the fast path takes only a part of a lar
 
 test.each([
   ["one block", 1],
-  ["many small blocks", 100],
+  ["many small blocks", 200],
 ])("once the time of a turn is spent, an edge server's read of %s is divided too", (_, count) => {
   const hub = new SlowServer({ fastPath: true });
   const [subscriber, busy, edge] = [hub.client("SUB a 1\r\n"), hub.slowLines(hub.client()), hub.leaf()];
