@@ -8,13 +8,13 @@
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { compileExecutable } from "../packaging/executable.ts";
-import { LANES } from "./lab/ports.ts";
+import { LANES, SIDE_LANE } from "./lab/ports.ts";
 import { TEST_SEED } from "./lab/seed.ts";
 import { REPO_ROOT, whyMissing } from "./lab/tools/nats-server.ts";
 import { changesIn } from "./runner/changes.ts";
 import { runGroup, scratchFolder } from "./runner/group.ts";
 import { type Job, type JobResult, runJob } from "./runner/job.ts";
-import { CORES, type Plan, planOf, type Round } from "./runner/parts.ts";
+import { jobsOf, type Plan, planOf, type Round } from "./runner/parts.ts";
 import { resultLine, summaryLines, totalsOf } from "./runner/summary.ts";
 
 /** A job that takes longer hangs. The timeout of a test cannot end an endless loop. */
@@ -29,16 +29,15 @@ async function main(
   maySkip: boolean,
 ): Promise<number> {
   const { part, checks, notes } = plan;
-  const jobCount =
-    checks.length + rounds.flatMap(({ unit, real, alone }) => [...unit, ...real, ...alone]).length;
+  const jobCount = checks.length + rounds.flatMap(jobsOf).length;
   const results: JobResult[] = [];
   // Tests start Isthmus about a thousand times in a full run, which is quicker from an executable.
-  const compiles = plan.real.length + plan.alone.length > 0;
+  const compiles = jobsOf(plan).length > plan.unit.length;
   const shared = compiles && { ISTHMUS_TEST_EXECUTABLE: executable };
   console.log([`TEST_SEED=${TEST_SEED}`, ...notes].join("\n"));
 
   /** Each lane takes the next job when its last one has ended. */
-  const inLanes = async (lanes: number, jobs: readonly Job[], seed = TEST_SEED): Promise<void> => {
+  const inLanes = async (lanes: readonly number[], jobs: readonly Job[], seed = TEST_SEED): Promise<void> => {
     const queue = jobs.values();
     const work = async (lane: number): Promise<void> => {
       const env = { ...shared, ISTHMUS_TEST_LANE: String(lane) };
@@ -50,23 +49,22 @@ async function main(
         console.log(`[${results.length}/${jobCount}] ${resultLine(result)}`);
       }
     };
-    await Promise.all(Array.from({ length: lanes }, (_, lane) => work(lane + 1)));
+    await Promise.all(lanes.map(work));
   };
 
   // The builds end before the tests begin, so that they do not starve the tests that run in real time.
   // If a build fails, the tests that need it fail or are skipped, and are counted.
   await Promise.all([
-    inLanes(CORES, checks),
+    inLanes(LANES, checks),
     part.tools &&
       runGroup([process.execPath, "test/lab/tools/fetch.ts", ...part.tools], { output: "inherit" }),
     compiles && compileExecutable({ outfile: executable }).catch(console.error),
   ]);
-  for (const [index, { unit, real, alone }] of rounds.entries()) {
+  for (const [index, { unit, real, heavy, waiting }] of rounds.entries()) {
     // A test can also be unreliable because of its random input.
     const seed = TEST_SEED ^ index;
-    await inLanes(1, unit, seed);
+    await Promise.all([inLanes([1], [...unit, ...heavy], seed), inLanes([SIDE_LANE], waiting, seed)]);
     await inLanes(LANES, real, seed);
-    await inLanes(1, alone, seed);
   }
 
   if (notes.length > 0) console.log(`\n${notes.join("\n")}`);

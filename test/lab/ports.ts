@@ -1,17 +1,19 @@
 // Free ports for servers of tests, chosen before any process starts, because the servers' configurations
 // contain each other's ports.
 
-/** The number of files with real peers that run at once. Each uses about half a core, but needs a free one
- *  when a timer of its servers fires. With three, a run is only a little shorter, and some tests time out. */
-export const LANES = 2;
+/** Two files with real peers run at once. Each uses about half a core, but needs a free one when a timer of
+ *  its servers fires. With three, a run is only a little shorter, and some tests time out. */
+export const LANES = [1, 2];
+/** The lane of the files that run beside the workers of `bun test --parallel`. */
+export const SIDE_LANE = 3;
 
 /** Bun numbers the workers of `--parallel` from 1, and test/run.ts numbers its own processes likewise. */
-const LANE = (Number(process.env["BUN_TEST_WORKER_ID"] ?? process.env["ISTHMUS_TEST_LANE"] ?? 1) - 1) % LANES;
+const LANE = Number(process.env["BUN_TEST_WORKER_ID"] ?? process.env["ISTHMUS_TEST_LANE"] ?? 1);
 
 // Below the range from which the system takes ports for outgoing connections, so that only another test
 // process can take a port between its choice and the start of its server. Each lane has its own part.
-const PORTS = Math.floor(20_000 / LANES);
-const FIRST = 12_000 + LANE * PORTS;
+const PORTS = Math.floor(20_000 / SIDE_LANE);
+const FIRST = 12_000 + ((LANE - 1) % SIDE_LANE) * PORTS;
 const LAST = FIRST + PORTS - 1;
 
 // A random start makes collisions with other test processes rare.

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import { planOf } from "../runner/parts.ts";
+import { jobsOf, planOf } from "../runner/parts.ts";
 import { MUTATIONS, type Mutation, placesOf } from "./mutations.ts";
 import { RULE_MUTATIONS } from "./region-rules.ts";
 import { SOAK_MUTATIONS } from "./soak.ts";
@@ -12,8 +12,7 @@ test("each mutation can still be applied", () => {
 
 // `bun run mutations` shows that the named tests find each bug.
 test("`bun run check` runs the tests that find nine bugs in ten", () => {
-  const { unit, real, alone } = planOf(["check"]);
-  const commands = [...unit, ...real, ...alone].map(({ command }) => command);
+  const commands = jobsOf(planOf(["check"])).map(({ command }) => command);
   /** A job that selects tests by their titles must select the mutation's. */
   const runs = (file?: string, names = ""): boolean => {
     const command = commands.find((words) => words.includes(`./${file}`));

@@ -28,8 +28,14 @@ export interface Round {
   readonly unit: readonly Job[];
   /** One job for each file with real peers, so that a crash or an endless loop affects no other file. */
   readonly real: readonly Job[];
-  /** The same for files that must not run beside another one. */
-  readonly alone: readonly Job[];
+  /** The same for files that load both cores. */
+  readonly heavy: readonly Job[];
+  /** The same for files that mostly wait, which run one by one beside `unit` and `heavy`. */
+  readonly waiting: readonly Job[];
+}
+
+export function jobsOf({ unit, real, heavy, waiting }: Round): Job[] {
+  return [...unit, ...real, ...heavy, ...waiting];
 }
 
 export interface Plan extends Round {
@@ -44,7 +50,7 @@ export interface Plan extends Round {
 }
 
 /** The number of processes for work that never waits. */
-export const CORES = 2;
+const CORES = 2;
 
 /** Plain `bun test` leaves these out. */
 const needsPeers = matching(...bunfig.test.pathIgnorePatterns);
@@ -60,6 +66,18 @@ const loadsBothCores = matching(
   "test/interop/scenarios/compare.test.ts",
   "test/interop/scenarios/soak.test.ts",
   "test/interop/tunnel/unauthenticated.test.ts",
+);
+
+/** These use less than a quarter of a core. Together they take as long as the jobs beside them. */
+const mostlyWaits = matching(
+  "test/interop/accounts/resolver-peers.test.ts",
+  "test/interop/examples/overview.test.ts",
+  "test/interop/failover/readiness.test.ts",
+  "test/interop/leaf/credentials.test.ts",
+  "test/interop/{link,tunnel}/consumer-outage.test.ts",
+  "test/interop/monitoring/missing-servers.test.ts",
+  "test/interop/reload/password-change.test.ts",
+  "test/interop/storage/guide.test.ts",
 );
 
 /** `npm test` leaves these out, to end within five minutes on two cores. */
@@ -174,10 +192,12 @@ function roundOf(files: readonly string[], part: Part, changed: readonly string[
   const {
     unit = [],
     real = [],
-    alone = [],
+    heavy = [],
+    waiting = [],
   } = Object.groupBy(files, (file) => {
     if (!needsPeers(file)) return "unit";
-    return loadsBothCores(file) || bootsMachines(file) || (isCheck && file === MEANING) ? "alone" : "real";
+    if (mostlyWaits(file)) return "waiting";
+    return loadsBothCores(file) || bootsMachines(file) || (isCheck && file === MEANING) ? "heavy" : "real";
   });
   const jobOf = (file: string): Job => {
     if (!isCheck) return realJob(file, part);
@@ -188,7 +208,8 @@ function roundOf(files: readonly string[], part: Part, changed: readonly string[
   return {
     unit: unit.length > 0 ? [unitJob(unit, part)] : [],
     real: real.map(jobOf),
-    alone: alone.map(jobOf),
+    heavy: heavy.map(jobOf),
+    waiting: waiting.map(jobOf),
   };
 }
 

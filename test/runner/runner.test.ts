@@ -10,7 +10,7 @@ import { REPO_ROOT } from "../lab/tools/nats-server.ts";
 import { eventually } from "../lab/wait.ts";
 import { changesIn } from "./changes.ts";
 import { type Job, type JobOptions, type JobResult, runJob } from "./job.ts";
-import { type Plan, planOf } from "./parts.ts";
+import { jobsOf, type Plan, planOf } from "./parts.ts";
 import { summaryLines, totalsOf } from "./summary.ts";
 
 const dir = mkdtempSync(join(tmpdir(), "isthmus-runner-"));
@@ -189,9 +189,7 @@ test("a run in which no test has passed is not green", () => {
 
 test("a whole run and the parts that run by name have each test file in exactly one job", () => {
   const plans = ["all", "kubernetes", "systemd"].map((name) => planOf([name]));
-  const words = plans
-    .flatMap(({ unit, real, alone }) => [...unit, ...real, ...alone])
-    .flatMap(({ command }) => command);
+  const words = plans.flatMap(jobsOf).flatMap(({ command }) => command);
   const files = [...new Glob("test/**/*.test.ts").scanSync()].map((file) => `./${file}`);
   expect(files.length).toBeGreaterThan(100);
   expect(words.filter((word) => word.endsWith(".test.ts")).sort()).toEqual(files.sort());
@@ -232,7 +230,7 @@ test("`check` runs each changed file whole, and says if it cannot, or if that ta
   const plan = planOf(["check"], "1/1", { files: [...files, "test/systemd/pairs.test.ts"], notes: [] });
   const whole = files.map((title) => expect.objectContaining({ title, kind: "file" }));
   expect(plan.real).toEqual(expect.arrayContaining(whole));
-  expect(plan.changed).toEqual({ unit: [], real: whole, alone: [] });
+  expect(plan.changed).toEqual({ unit: [], real: whole, heavy: [], waiting: [] });
   expect(plan.notes.join()).toMatch(/more than ten minutes.*bun run test systemd/);
 });
 
@@ -245,8 +243,8 @@ test("the parallel jobs of the workflow together are a whole run", () => {
   const { jobs } = Bun.YAML.parse(
     readFileSync(join(REPO_ROOT, ".github/workflows/ci.yaml"), "utf8"),
   ) as Workflow;
-  const commandsOf = ({ checks, unit, real, alone }: Plan) =>
-    [...checks, ...unit, ...real, ...alone].map(({ command }) => command.join(" "));
+  const commandsOf = (plan: Plan) =>
+    [...plan.checks, ...jobsOf(plan)].map(({ command }) => command.join(" "));
   const parts = jobs.test.strategy.matrix.part.map((words) => words.split(" --shard="));
   expect(parts.flatMap(([name, shard]) => commandsOf(planOf([name!], shard))).sort()).toEqual(
     commandsOf(planOf(["all"])).sort(),
