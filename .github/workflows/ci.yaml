@@ -28,6 +28,12 @@ jobs:
         with:
           path: .cache
           key: tools-${{ hashFiles('test/lab/tools/*.ts', 'test/lab/tools/services/*') }}
+      - uses: actions/setup-node@v5
+        with: { node-version: 26, package-manager-cache: false }
+      - uses: actions/setup-go@v6
+        with: { go-version: "1.27", cache: false }
+      - uses: actions/setup-python@v6
+        with: { python-version: "3.15" }
       - uses: mamba-org/setup-micromamba@v2 # downloads the tools that the image lacks from conda-forge
       # Root installs packages, and makes the network namespaces of the tests.
       - name: Test

@@ -45,6 +45,8 @@ jobs:
           echo "$RUNNER_TEMP/newest/node_modules/.bin" >>"$GITHUB_PATH"
       - run: bun install --frozen-lockfile
       - run: bun test
+      - uses: actions/setup-go@v6
+        with: { go-version: "1.27", cache: false }
       - name: Test sockets and TLS with a real nats-server
         run: |
           bun test/lab/tools/fetch.ts 2.15

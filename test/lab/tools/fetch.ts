@@ -30,13 +30,13 @@ const GO = Bun.which("go") ?? Bun.which("/usr/local/go/bin/go") ?? "go";
 
 /** The remedies for programs that Debian lacks, or has in too old a version. */
 const INSTALL: Readonly<Record<string, string>> = {
-  go: "there is no go; install it from https://go.dev/dl, or run: micromamba install -c conda-forge go",
+  go: "there is no go; install 1.27 from https://go.dev/dl, or run: micromamba install -c conda-forge go",
   micromamba: 'there is no micromamba; run: "$SHELL" <(curl -L https://micro.mamba.pm/install.sh)',
   "apt-get": "this is not Debian or Ubuntu, so install it on the PATH yourself",
 };
 
-/** The newest release needs it. An older Go downloads it as a module. */
-const NEWEST_TOOLCHAIN = { GOTOOLCHAIN: "go1.27.3" };
+/** nats-server 2.15 needs this release too. */
+const GO_VERSION = "1.27.0";
 
 /** No optimizer and no debug information: tests need neither, and the build is quicker. */
 const QUICK_BUILD = ["-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w"];
@@ -71,7 +71,7 @@ async function main(names: readonly string[]): Promise<void> {
 async function provideNatsServer(line: NatsLine): Promise<void> {
   if (findNatsServer(line) !== undefined) return;
   const module = `github.com/nats-io/nats-server/v2@v${NATS_LINES[line]}`;
-  if (line === "2.15") await goInstall(module, cachedNatsServer(line), [], NEWEST_TOOLCHAIN);
+  if (line === "2.15") await goInstall(module, cachedNatsServer(line), []);
   else await goInstall(module, cachedNatsServer(line), QUICK_BUILD);
 }
 
@@ -92,12 +92,9 @@ async function provideNatsGo(): Promise<void> {
   const module = `github.com/nats-io/nats.go v${NATS_GO_VERSION}`;
   console.log(`go build with ${module}`);
   await inScratch(async (scratch) => {
-    await Bun.write(join(scratch, "go.mod"), `module service\ngo 1.25.0\nrequire ${module}\n`);
+    await Bun.write(join(scratch, "go.mod"), `module service\ngo ${GO_VERSION}\nrequire ${module}\n`);
     await Bun.write(join(scratch, "service.go"), Bun.file(GO_SOURCE));
-    await run([GO, "build", "-mod=mod", "-buildvcs=false"], scratch, {
-      CGO_ENABLED: "0",
-      ...NEWEST_TOOLCHAIN,
-    });
+    await run([GO, "build", "-mod=mod", "-buildvcs=false"], scratch, { CGO_ENABLED: "0" });
     adopt(join(scratch, "service"), GO_SERVICE);
   });
 }
@@ -143,7 +140,7 @@ async function buildReloader(scratch: string): Promise<void> {
   const module = "github.com/nats-io/nack";
   await Bun.write(
     join(scratch, "go.mod"),
-    `module tool\ngo 1.25.0\nrequire ${module} v${RELOADER_VERSION}\n`,
+    `module tool\ngo ${GO_VERSION}\nrequire ${module} v${RELOADER_VERSION}\n`,
   );
   const build = [GO, "build", "-mod=mod", "-buildvcs=false", `${module}/cmd/${RELOADER}`];
   await run(build, scratch, { CGO_ENABLED: "0" });
@@ -169,7 +166,7 @@ async function fromDebian(packages: readonly string[], scratch: string): Promise
   return join(scratch, "unpacked/usr");
 }
 
-async function goInstall(module: string, target: string, flags: readonly string[], env = {}): Promise<void> {
+async function goInstall(module: string, target: string, flags: readonly string[]): Promise<void> {
   console.log(`go install ${module}`);
   await inScratch(async (scratch) => {
     await run([GO, "install", ...flags, module], scratch, {
@@ -178,7 +175,6 @@ async function goInstall(module: string, target: string, flags: readonly string[
       CGO_ENABLED: "0",
       // The compiler collects garbage less often.
       GOGC: "400",
-      ...env,
     });
     adopt(join(scratch, basename(target)), target);
   });

@@ -9,8 +9,8 @@ import { join } from "node:path";
 import { whyNo } from "../skip.ts";
 import { CACHE_DIR } from "./nats-server.ts";
 
-export const NATS_GO_VERSION = "1.55.0";
-export const NATS_PY_VERSION = "2.16.0";
+export const NATS_GO_VERSION = "1.56.0";
+export const NATS_PY_VERSION = "2.17.0";
 
 export const GO_SOURCE = join(import.meta.dir, "services/service.go");
 
@@ -22,7 +22,7 @@ export const GO_SERVICE = join(
   `service-${Bun.hash(readFileSync(GO_SOURCE)).toString(16)}`,
 );
 
-/** The folder with the package nats-py. It is pure Python, so it works with any python3. */
+/** The folder with the package nats-py. */
 export const NATS_PY_DIR = join(CACHE_DIR, "nats.py", NATS_PY_VERSION);
 
 export type Library = "nats.go" | "nats.py";

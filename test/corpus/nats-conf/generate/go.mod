@@ -1,5 +1,5 @@
 module isthmus/nats-conf-vectors
 
-go 1.26.0
+go 1.27.0
 
 require github.com/nats-io/nats-server/v2 v2.15.2

@@ -1,5 +1,5 @@
 module isthmus/s2-vectors
 
-go 1.24
+go 1.27.0
 
 require github.com/klauspost/compress v1.18.0
