@@ -109,10 +109,10 @@ async function tlsOptionsApply(opened: DisposableStack): Promise<boolean> {
   const accepts = (server: object, client: object): Promise<boolean> =>
     acceptsClient(opened, { ...files, ...server }, { ...files, serverName: "localhost", ...client });
   const verify = { requestCert: true, rejectUnauthorized: true };
-  const tls12 = { maxVersion: 0x0303 };
+  const tls12 = { maxVersion: "TLSv1.2" };
   const exclusions = [
     [verify, { key: otherKey, cert: issue(otherKey, "leaf", ["localhost"]) }],
-    [{ minVersion: 0x0304 }, tls12],
+    [{ minVersion: "TLSv1.3" }, tls12],
     [{ ciphers: "ECDHE-ECDSA-AES256-GCM-SHA384" }, { ...tls12, ciphers: "ECDHE-ECDSA-AES128-GCM-SHA256" }],
     [{ ecdhCurve: "P-384" }, { ecdhCurve: "X25519" }],
   ] as const;

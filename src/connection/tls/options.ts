@@ -48,9 +48,6 @@ const CIPHERS = [
 /** nats-server's default curves, as far as Bun supports them. Bun's own default lacks P-521. */
 const CURVES = ["X25519MLKEM768", "X25519", "P-256", "P-384", "P-521"];
 
-/** Version numbers of the TLS protocol. */
-const VERSIONS = { "1.2": 0x0303, "1.3": 0x0304 };
-
 /** Returns the files as options for Bun and node:tls. As in nats-server, every certificate in `ca` is a trust
  *  anchor, even if it is not self-signed. */
 export function fileOptions({ cert, key, ca }: TlsFiles): { cert?: string; key?: string; ca?: string } {
@@ -65,14 +62,9 @@ export function bunOptions(options: TlsOptions): TLSOptions {
   return {
     ...fileOptions(options),
     ...(chosen.length === 0 ? {} : { ciphers: chosen.join(":") }),
-    ...{ ecdhCurve: (curves ?? CURVES).join(":"), minVersion: VERSIONS[minVersion] },
+    ...{ ecdhCurve: (curves ?? CURVES).join(":") },
+    minVersion: `TLSv${minVersion}`,
   };
-}
-
-/** Like bunOptions(), in the format of node:tls. */
-function nodeOptions(options: TlsOptions): SecureContextOptions {
-  const { minVersion = "1.2" } = options;
-  return { ...(bunOptions(options) as SecureContextOptions), minVersion: `TLSv${minVersion}` };
 }
 
 /** Checks that Bun can use the options. If it cannot, throws an Error that says which part is invalid, and
@@ -81,7 +73,7 @@ export function checkOptions(options: TlsOptions): void {
   const { cert, key, ca } = options;
   if (cert !== null && key !== null) checkPair(cert, key);
   if (ca !== null) attempt("the CA certificates", () => [new X509Certificate(ca), certificatesIn(ca)]);
-  attempt("TLS", () => createSecureContext(nodeOptions(options)));
+  attempt("TLS", () => createSecureContext(bunOptions(options) as SecureContextOptions));
 }
 
 function checkPair(cert: string, key: string): void {

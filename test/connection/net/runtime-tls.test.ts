@@ -90,13 +90,13 @@ describeUnless(noCertificates, "TLS of the runtime", () => {
   /** Options that are missing in the types. */
   const chosen = (more: object): TLSOptions => ({ ...old, ...more });
 
-  const V12 = { maxVersion: 0x0303 };
-  const V13 = { minVersion: 0x0304 };
+  const V12 = { maxVersion: "TLSv1.2" };
+  const V13 = { minVersion: "TLSv1.3" };
 
   describe.each(Object.keys(SERVERS))("%s", (sort) => {
     const serve = SERVERS[sort]!;
 
-    test("minVersion is a number, and has an effect", async () => {
+    test("minVersion has an effect", async () => {
       const port = serve(chosen(V13));
       expect(await agreed(port, chosen(V12))).toBe("");
       expect(await agreed(port, chosen({}))).toStartWith("TLSv1.3 ");
