@@ -131,7 +131,7 @@ export function exchange(near: readonly Subscriber[], far: readonly Subscriber[]
 
 /** `round` returns how many are left. Longer rounds get longer pauses, so that servers get the cores. */
 async function inRounds(what: string, round: () => number): Promise<void> {
-  for (const end = performance.now() + WITHIN_MILLIS; ; ) {
+  for (const end = performance.now() + WITHIN_MILLIS; ;) {
     const from = performance.now();
     const left = round();
     if (left === 0) return;

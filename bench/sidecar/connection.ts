@@ -117,7 +117,7 @@ export class Connection {
 
   /** Returns the number of bytes in complete operations. */
   #parse(bytes: Buffer): number {
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const from = bytes.indexOf(LF, at) + 1;
       if (from === 0) return at;
       const words = bytes.toString("latin1", at, from - CRLF_BYTES).split(" ");

@@ -150,7 +150,7 @@ class Account {
   }
 
   #receive(chunk: Buffer): void {
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const isBetween = this.#read % this.#deliveredBytes === 0;
       const isLine = this.#line !== "" || (isBetween && chunk[at] !== H);
       at = isLine ? this.#readLine(chunk, at) : this.#readMessages(chunk, at);
@@ -192,7 +192,7 @@ async function round({ traffic, clientPorts, pids, leadMillis, millis }: RoundPl
   let [isPublishing, turn] = [false, 0];
   const fillWindow = (): void => {
     if (!isPublishing) return;
-    for (let bytes = sum((each) => each.bytesUnderWay); bytes < WINDOW_BYTES; )
+    for (let bytes = sum((each) => each.bytesUnderWay); bytes < WINDOW_BYTES;)
       bytes += accounts[turn++ % accounts.length]!.publish();
   };
   await Promise.all(accounts.map((account, at) => account.connect(names[at]!, clientPorts[at]!, fillWindow)));

@@ -82,7 +82,7 @@ function serve(config: RelayConfig, direction: "outbound" | "inbound"): void {
 function coding(stream: object, next: Pipe): Pipe {
   const { _handle: handle, _writeState: state } = stream as ZlibCodec;
   return (bytes) => {
-    for (let left = bytes.length, room = 0; room === 0; ) {
+    for (let left = bytes.length, room = 0; room === 0;) {
       handle.writeSync(constants.ZSTD_e_flush, bytes, bytes.length - left, left, OUT, 0, OUT.length);
       [room, left] = [state[0]!, state[1]!];
       if (room < OUT.length) next(OUT.subarray(0, OUT.length - room));

@@ -225,7 +225,7 @@ export async function store(
   count: number,
 ): Promise<void> {
   const { streams } = await managerOf(client);
-  for (let stored = 0; stored < count; ) {
+  for (let stored = 0; stored < count;) {
     const end = Math.min(count, stored + PUBLISHED_AT_ONCE);
     for (; stored < end; stored++) client.publish(name, payloads[stored % payloads.length]);
     await until(

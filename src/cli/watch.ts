@@ -28,7 +28,7 @@ export function watchable(run: Command["run"]): Command["run"] {
     let report = await nextReport();
     const { isTTY } = process.stdout;
     onQuit(() => invocation.exit(0));
-    for (let failure: string | null = null; ; ) {
+    for (let failure: string | null = null; ;) {
       if (isTTY) {
         out.lines(report, true);
         out.write("stdout", footer(failure));

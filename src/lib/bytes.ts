@@ -50,7 +50,7 @@ export function textOf(buf: Uint8Array, from = 0, to = buf.length): string {
 function escapedTextOf(bytes: Uint8Array): string {
   const units = new Uint16Array(bytes.length);
   let count = 0;
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const code = codePointAt(bytes, at);
     if (code > 0xffff) {
       units[count++] = 0xd800 + ((code - 0x10000) >> 10);

@@ -80,7 +80,7 @@ export function* writtenEvents(
   ownAccount: string,
 ): Generator<TapEvent> {
   const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.length);
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = bytes.indexOf(LINE_END, at);
     if (end < 0) return;
     const words = textOf(bytes, at, end).trimEnd().split(" ");

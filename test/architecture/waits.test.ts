@@ -31,3 +31,12 @@ test.each(Object.entries(CLAIMS))("a test expects %s only inside eventually", (_
   );
   expect(singleReads).toEqual([]);
 });
+
+test("each property is awaited, because its test would otherwise pass before it has run", () => {
+  const isFloating = ({ code }: { code: string }) => /(?<!await |=> )\bfc\.assert\(/.test(code);
+  expect(
+    sourcesOf("test")
+      .filter(isFloating)
+      .map(({ path }) => path),
+  ).toEqual([]);
+});

@@ -1,7 +1,7 @@
 // Latency counts from the planned time of a message, also when the generator is late.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { lateness, Plan } from "../../bench/forward/pacing.ts";
 import { histogram, latencyOf, packed, record } from "../../bench/lib/histogram.ts";
 
@@ -18,8 +18,8 @@ test("a message is due at its planned time, and no more are due than were planne
   ]);
 });
 
-test("each message is due from its own planned time on", () => {
-  fc.assert(
+test("each message is due from its own planned time on", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 5_000 }), fc.integer({ min: 1, max: 1_000 }), (index, interval) => {
       const plan = new Plan(77, interval, 10_000);
       expect(plan.dueAt(plan.timeOf(index))).toBe(index + 1);

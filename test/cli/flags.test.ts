@@ -1,7 +1,7 @@
 // The command line is parsed like nats-server's, and mistakes are explained.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { parseArguments } from "../../src/cli/flags.ts";
 import { overridesOf } from "../../src/cli/serve.ts";
@@ -115,7 +115,7 @@ describe("mistakes", () => {
     expect(await commandLine(split(line))).toEqual({ exitCode: 1, stdout: "", stderr });
   });
 
-  test("any arguments are parsed, or refused with a message of our own", () => {
+  test("any arguments are parsed, or refused with a message of our own", async () => {
     const odd = split("-p -c -- -DV -T= -t --log = -= --=x -p=-p __proto__ --__proto__");
     const word = fc.oneof(fc.string({ maxLength: 6 }), fc.constantFrom(...odd));
     const parse = (argv: string[]): void => {
@@ -125,7 +125,7 @@ describe("mistakes", () => {
         expect((error as Error).name).toBe("Error");
       }
     };
-    fc.assert(fc.property(fc.array(word, { maxLength: 6 }), parse), { numRuns: 500 });
+    await fc.assert(fc.property(fc.array(word, { maxLength: 6 }), parse), { numRuns: 500 });
   });
 });
 

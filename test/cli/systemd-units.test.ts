@@ -1,7 +1,7 @@
 // How `isthmus tunnel enable` reads a unit, and what it writes. test/systemd has the tests with systemd.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { BUILT_IN, droppedRestrictions, inheritedRestrictions } from "../../src/cli/systemd/confinement.ts";
 import {
   commandDropInText,
@@ -191,9 +191,9 @@ describe("the drop-in", () => {
   });
 });
 
-test("any word is read as it was quoted", () => {
+test("any word is read as it was quoted", async () => {
   const word = fc.string({ unit: fc.constantFrom(..."a \\\"'\n\t\r;#é$x0") });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(word), (words) => {
       expect(wordsOf(words.map(quoted).join(" "))).toEqual(words);
     }),

@@ -1,7 +1,7 @@
 // Addresses and URLs are parsed like in nats-server, and no message contains a password.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseAdvertise, parseGatewayUrl, parseListen } from "../../src/config/schema/address.ts";
 
 function value<T>(parsed: { value: T } | { problem: string }): T | string {
@@ -84,8 +84,8 @@ describe("gateway URLs", () => {
     expect(value(parseGatewayUrl(text))).toBe(problem);
   });
 
-  test("the message for an invalid URL does not contain it, because it may contain a password", () => {
-    fc.assert(
+  test("the message for an invalid URL does not contain it, because it may contain a password", async () => {
+    await fc.assert(
       fc.property(fc.string(), (tail) => {
         const parsed = parseGatewayUrl(`nats://user:hunter2@${tail}`);
         return "value" in parsed || !parsed.problem.includes("hunter2");

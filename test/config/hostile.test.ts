@@ -1,7 +1,7 @@
 // Any text is parsed in a short time, and the result is a configuration or diagnostics, never another error.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { stringify } from "yaml";
 import { SETTINGS } from "../../src/config/blocks/config.ts";
 import { ConfigurationError } from "../../src/config/schema/diagnostic.ts";
@@ -66,11 +66,11 @@ const { value: VALUE } = fc.letrec((tie) => ({
 }));
 
 describe("random input gives a configuration or diagnostics", () => {
-  test("for any text", () => {
-    fc.assert(fc.property(fc.string({ unit: "binary", maxLength: 200 }), isJudged), { numRuns: 500 });
+  test("for any text", async () => {
+    await fc.assert(fc.property(fc.string({ unit: "binary", maxLength: 200 }), isJudged), { numRuns: 500 });
   });
 
-  test("for text of YAML syntax elements", () => {
+  test("for text of YAML syntax elements", async () => {
     const chunk = fc.constantFrom(
       ...[
         "a",
@@ -111,11 +111,11 @@ describe("random input gives a configuration or diagnostics", () => {
       ],
     );
     const text = fc.array(chunk, { maxLength: 30 }).map((chunks) => chunks.join(""));
-    fc.assert(fc.property(text, isJudged), { numRuns: 2_000 });
+    await fc.assert(fc.property(text, isJudged), { numRuns: 2_000 });
   });
 
-  test("for valid YAML and JSON with wrong values", () => {
-    fc.assert(
+  test("for valid YAML and JSON with wrong values", async () => {
+    await fc.assert(
       fc.property(fc.dictionary(KEY, VALUE, { maxKeys: 8 }), (value) => {
         return isJudged(JSON.stringify(value)) && isJudged(stringify(value));
       }),
@@ -124,7 +124,7 @@ describe("random input gives a configuration or diagnostics", () => {
   });
 });
 
-test("diagnostics about listeners, remotes and users have a position and a key, and contain no secret", () => {
+test("diagnostics about listeners, remotes and users have a position and a key, and contain no secret", async () => {
   const word = fc.constantFrom("h", "0.0.0.0", "::1", "localhost:1", "*", "a", "A", "hunter2");
   const url = fc.constantFrom(
     "nats://h",
@@ -162,7 +162,7 @@ test("diagnostics about listeners, remotes and users have a position and a key, 
     ...{ system_account: maybe(word), no_auth_user: maybe(word), http: maybe(word), operator: maybe(word) },
   });
   let dangerous = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(isthmus, (value) => {
       const told = allDiagnostics(JSON.stringify(value));
       dangerous += told.filter(({ danger }) => danger !== undefined).length;
@@ -261,9 +261,9 @@ test("two thousand remotes with the same URL and different accounts are accepted
   expect(diagnostics(text.replace("account: A1}", "account: A0}"))).toHaveLength(1);
 });
 
-test("diagnostics about a remote contain none of its secrets", () => {
+test("diagnostics about a remote contain none of its secrets", async () => {
   const secret = fc.string({ minLength: 6, maxLength: 24 }).map((text) => `hunter2${text}`);
-  fc.assert(
+  await fc.assert(
     fc.property(secret, fc.constantFrom("url", "urls", "nkey", "proxy"), (text, key) => {
       const value = {
         url: text,

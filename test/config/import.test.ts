@@ -2,7 +2,7 @@
 // reported.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bareYaml, direct, imported } from "./import-support.ts";
 
 const EVERYWHERE = "host: 0.0.0.0";
@@ -99,8 +99,8 @@ describe("values", () => {
     expect(user("plain")).toBe("    - user: plain");
   });
 
-  test("are read from the YAML unchanged, whatever the text", () => {
-    fc.assert(
+  test("are read from the YAML unchanged, whatever the text", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "grapheme", minLength: 1, maxLength: 30 }), (password) => {
         const quoted = [...Buffer.from(password)]
           .map((byte) => `\\x${byte.toString(16).padStart(2, "0")}`)

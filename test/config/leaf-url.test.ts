@@ -1,7 +1,7 @@
 // Hub URLs are parsed like in nats-server, and no message contains a password.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseLeafUrl, parseOrigin, parseProxyUrl } from "../../src/config/schema/address.ts";
 
 function value<T>(parsed: { value: T } | { problem: string }): T | string {
@@ -46,8 +46,8 @@ describe("hub URLs", () => {
     expect(value(parseLeafUrl(text))).toBe(problem);
   });
 
-  test("the message for an invalid URL does not contain it, because it may contain a password", () => {
-    fc.assert(
+  test("the message for an invalid URL does not contain it, because it may contain a password", async () => {
+    await fc.assert(
       fc.property(fc.constantFrom("nats", "ws", "x"), fc.string(), (scheme, tail) => {
         const parsed = parseLeafUrl(`${scheme}://user:hunter2@${tail}`);
         return "value" in parsed || !parsed.problem.includes("hunter2");

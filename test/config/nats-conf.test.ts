@@ -2,7 +2,7 @@
 // safety with any text.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseNatsConf } from "../../src/config/nats-conf/parser.ts";
 import { fileBeside } from "../../src/config/nats-conf/scalars.ts";
 import type { ConfEntry, ConfMap, ConfValue } from "../../src/config/nats-conf/tree.ts";
@@ -194,7 +194,7 @@ describe("recursive and expanding input is refused", () => {
     expect(problems(text)[0]).toContain(problem);
   });
 
-  test("any text gives a value or a diagnostic", () => {
+  test("any text gives a value or a diagnostic", async () => {
     const chunks = [
       "a",
       ":",
@@ -226,7 +226,7 @@ describe("recursive and expanding input is refused", () => {
       fc.array(fc.constantFrom(...chunks), { maxLength: 40 }).map((parts) => parts.join("")),
       fc.string({ unit: "binary", maxLength: 60 }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(text, (written) => {
         for (const line of problems(written, { files: { b: "a: $c" }, environment: { c: written } })) {
           expect(line).toMatch(/^(nats\.conf|b):\d+:\d+: ./);

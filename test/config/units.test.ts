@@ -1,7 +1,7 @@
 // Durations and sizes have the same meaning as in nats-server.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   DURATION_MILLIS_MAX,
   parseDurationMillis,
@@ -41,8 +41,8 @@ describe("durations", () => {
     expect(parseDurationMillis(text)).toBeNull();
   });
 
-  test("a positive duration never becomes 0 and is never shortened", () => {
-    fc.assert(
+  test("a positive duration never becomes 0 and is never shortened", async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 1, max: 1e9 }), fc.constantFrom("ns", "us", "ms", "s"), (count, unit) => {
         const millis = parseDurationMillis(`${count}${unit}`);
         const exact = count * { ns: 1e-6, us: 1e-3, ms: 1, s: 1e3 }[unit];

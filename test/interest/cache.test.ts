@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { InterestCache } from "../../src/interest/cache.ts";
 import { Generations } from "../../src/interest/generation.ts";
 import { hashBytes, hashStart } from "../../src/lib/hash.ts";
@@ -46,7 +46,7 @@ test("an entry is found only by its account, source and subject", () => {
   ]);
 });
 
-test("an entry is never returned for another subject, source or account, even if all hashes collide", () => {
+test("an entry is never returned for another subject, source or account, even if all hashes collide", async () => {
   const key = fc.record({
     subject: fc.oneof(
       fc.stringMatching(/^[ab.]{1,3}$/),
@@ -57,7 +57,7 @@ test("an entry is never returned for another subject, source or account, even if
     source: fc.integer({ min: 0, max: 2 }),
   });
   const hashes = [() => 5, (account: number, subject: Uint8Array) => hashBytes(account, subject, 0, 2)];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(key, { maxLength: 60 }), fc.constantFrom(...hashes), (keys, hashOf) => {
       const desk = new Desk(8, hashOf);
       for (const { subject, account, source } of keys) {

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Allowance } from "../../src/access/budgets/allowance.ts";
 import { InterestCharge } from "../../src/access/budgets/interest-charge.ts";
 import { InterestStore } from "../../src/interest/store.ts";
@@ -102,11 +102,11 @@ const lines = fc.array(fc.oneof({ weight: 20, arbitrary: usual }, { weight: 1, a
   maxLength: 60,
 });
 
-test("a batch of lines gives the same interest and cost as single lines, up to the first unusual line", () => {
+test("a batch of lines gives the same interest and cost as single lines, up to the first unusual line", async () => {
   const fast = new InterestStore(1);
   const slow = new InterestStore(2);
   let account = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(lines, fc.nat(5), fc.oneof(fc.nat(12_000), fc.constant(MANY)), (said, cut, room) => {
       const text = bytesOf(`..${said.join("")}`);
       const to = Math.max(2, text.length - cut);
@@ -158,10 +158,10 @@ const advertised = fc.constantFrom(
 );
 const entry = fc.record({ subject: advertised, cls: fc.nat(3), queue: fc.constantFrom(0, 0, 5) });
 
-test("a list contains all plain interest, except subjects reserved for servers", () => {
+test("a list contains all plain interest, except subjects reserved for servers", async () => {
   const store = new InterestStore(1);
   let account = 46;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(entry, { maxLength: 40 }), fc.integer({ min: 1, max: 200 }), (entries, room) => {
       account++;
       const expected = new Set<string>();

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Cursor, InterestStore, MatchList } from "../../src/interest/store.ts";
 import { CLASS_MASK, QUEUE_MAX } from "../../src/interest/wasm/interest-layout.ts";
 import { bytesOf } from "../../src/lib/bytes.ts";
@@ -54,8 +54,8 @@ type Op =
   | { op: "open"; account: number }
   | { op: "walk" | "close"; at: number };
 
-test("the store gives the same results as a list with loops", () => {
-  fc.assert(
+test("the store gives the same results as a list with loops", async () => {
+  await fc.assert(
     fc.property(store, fc.array(op, { maxLength: 150 }), (store, ops) => {
       const pair = new Pair(store);
       for (const step of ops) pair.run(step);
@@ -66,12 +66,12 @@ test("the store gives the same results as a list with loops", () => {
   );
 }, 60_000);
 
-test("the store gives the same results with many rows, groups and patterns", () => {
+test("the store gives the same results with many rows, groups and patterns", async () => {
   const many = fc.array(fc.record({ op: fc.constant("add"), account, pattern, queue, cls, owner, int }), {
     minLength: 300,
     maxLength: 600,
   }) as fc.Arbitrary<Op[]>;
-  fc.assert(
+  await fc.assert(
     fc.property(store, many, fc.array(op, { minLength: 200, maxLength: 400 }), (store, adds, ops) => {
       const pair = new Pair(store);
       for (const step of adds) pair.run(step);
@@ -83,9 +83,9 @@ test("the store gives the same results with many rows, groups and patterns", () 
   );
 }, 60_000);
 
-test("the store gives the same results if all patterns have the same hash", () => {
+test("the store gives the same results if all patterns have the same hash", async () => {
   const store = new InterestStore(1, ONE_HASH);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(op, { maxLength: 120 }), (ops) => {
       const pair = new Pair(store);
       for (const step of ops) pair.run(step);

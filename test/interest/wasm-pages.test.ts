@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { InterestMemory } from "../../src/interest/wasm/interest.ts";
 import { KEY_COUNT, PAGE_BYTES, USED_PAGES, USED_WORDS } from "../../src/interest/wasm/interest-layout.ts";
 
@@ -28,11 +28,11 @@ class Pool {
   }
 }
 
-test("slots of all sizes do not overlap, and freed ones are reusable", () => {
+test("slots of all sizes do not overlap, and freed ones are reusable", async () => {
   const size = fc.oneof(fc.integer({ min: 1, max: 80 }), fc.integer({ min: 1, max: 32_768 }));
   const step = fc.record({ words: size, free: fc.option(fc.nat(), { freq: 2 }) });
   const pool = new Pool();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 120 }), (steps) => {
       const taken: { address: number; words: number; mark: number }[] = [];
       steps.forEach(({ words, free }, mark) => {

@@ -7,7 +7,7 @@ export async function shrink<T>(
 ): Promise<readonly T[]> {
   let kept = items;
   for (let size = kept.length; size > 0; size = size > 1 ? Math.ceil(Math.min(size, kept.length) / 2) : 0) {
-    for (let from = 0; from < kept.length; ) {
+    for (let from = 0; from < kept.length;) {
       const fewer = kept.toSpliced(from, size);
       if (await stillFails(fewer)) kept = fewer;
       else from += size;

@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseDecimal, writeDecimal } from "../../src/lib/decimal.ts";
 import { bytes, latin } from "../support/bytes.ts";
 
 const parse = (text: string): number => parseDecimal(bytes(`9${text}9`), 1, 1 + text.length);
 
-test("numbers of one to nine digits are parsed, whatever is around them", () => {
-  fc.assert(
+test("numbers of one to nine digits are parsed, whatever is around them", async () => {
+  await fc.assert(
     fc.property(fc.nat(999_999_999), fc.nat(8), (value, zeros) => {
       const text = `${value}`.padStart(Math.min(9, `${value}`.length + zeros), "0");
       expect(parse(text)).toBe(value);
@@ -35,8 +35,8 @@ test("a text that is not a number of at most nine digits gives -1", () => {
   }
 });
 
-test("a number is written as decimal text, and no other bytes are changed", () => {
-  fc.assert(
+test("a number is written as decimal text, and no other bytes are changed", async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.nat(1_000), fc.nat(), fc.maxSafeNat()), (value) => {
       const target = new Uint8Array(30).fill(0x7e);
       const end = writeDecimal(value, target, 5);

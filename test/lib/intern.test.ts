@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { NameTable } from "../../src/lib/intern.ts";
 import { keyedHash } from "../../src/lib/keyed-hash.ts";
 import { below, SeededRandom } from "../../src/lib/random.ts";
@@ -11,9 +11,9 @@ function find(table: NameTable, name: string): number {
   return table.find(around, 2, around.length - 2);
 }
 
-test("a name keeps its id, by text and by bytes, and no other name has it", () => {
+test("a name keeps its id, by text and by bytes, and no other name has it", async () => {
   const names = fc.uniqueArray(fc.string({ unit: "grapheme" }), { maxLength: 200 });
-  fc.assert(
+  await fc.assert(
     fc.property(names, fc.integer(), (names, seed) => {
       const table = new NameTable(seed, 1_000);
       const ids = names.map((name) => table.intern(name));

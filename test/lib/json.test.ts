@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseJson, wellFormedJson } from "../../src/lib/json.ts";
 
-test("each lone surrogate in JSON becomes U+FFFD, whether it is escaped or not, and nothing else changes", () => {
+test("each lone surrogate in JSON becomes U+FFFD, whether it is escaped or not, and nothing else changes", async () => {
   const unit = fc.constantFrom("\\", "u", "dc80", '"', "é", "\ud83d", "\udc80", "\udcff");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit }), (text) => {
       const expected = { [text.toWellFormed()]: text.toWellFormed() };
       expect(JSON.parse(wellFormedJson(JSON.stringify({ [text]: text })))).toEqual(expected);

@@ -1,10 +1,10 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Ring } from "../../src/lib/ring.ts";
 
-test("a ring keeps the latest items up to its capacity, oldest first", () => {
+test("a ring keeps the latest items up to its capacity, oldest first", async () => {
   const step = fc.constantFrom("push", "pushOver", "shift");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 6 }), fc.array(step, { maxLength: 60 }), (capacity, steps) => {
       const ring = new Ring<number>(capacity);
       const model: number[] = [];

@@ -1,7 +1,7 @@
 // Compares /explainz with real messages, for random subscriptions of clients, leaf nodes and a region.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Count } from "../../src/lib/counters.ts";
 import type { ExplainedReceiver, ExplainedSubject } from "../../src/monitoring/api/shapes/explainz.ts";
 import { EXPLAINZ_OPTIONS, explainz } from "../../src/monitoring/endpoints/explainz.ts";
@@ -76,7 +76,7 @@ function promisesOf(found: ExplainedSubject): number[][] {
 
 test.each(["client", "leaf", "gateway"])(
   "a message from a %s reaches the receivers in /explainz, and no others",
-  (from) => {
+  async (from) => {
     const agrees = fc.property(SUBSCRIPTIONS, fc.constantFrom(...SUBJECTS), (subscriptions, subject) => {
       const server = new MonitoredInstance({ ...OPTIONS, traffic: TRAFFIC });
       const subscribers = subscribersOf(server);
@@ -99,7 +99,7 @@ test.each(["client", "leaf", "gateway"])(
         missed: promises.filter((ids) => !ids.some((id) => reached.includes(id))),
       }).toEqual({ unlisted: [], missed: [] });
     });
-    fc.assert(agrees, { numRuns: 100 });
+    await fc.assert(agrees, { numRuns: 100 });
   },
 );
 

@@ -1,7 +1,7 @@
 // The Prometheus text format is valid with any names and texts.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { printable, printableLines } from "../../src/lib/printable.ts";
 import { labelsOf, MetricsText, NO_LABELS, withLabels } from "../../src/monitoring/metrics/text.ts";
 import { runAtOnce } from "../../src/monitoring/query/slices.ts";
@@ -17,8 +17,8 @@ const hostile = fc.oneof(
   }),
 );
 
-test("labels with any text are read back as logs show them", () => {
-  fc.assert(
+test("labels with any text are read back as logs show them", async () => {
+  await fc.assert(
     fc.property(hostile, hostile, hostile, (a, b, help) => {
       const text = new MetricsText({ m_total: { type: "counter", help } });
       text.add("m_total", withLabels(labelsOf({ a }), { b }), 1);
@@ -32,8 +32,8 @@ test("labels with any text are read back as logs show them", () => {
   );
 });
 
-test("any number is read back unchanged", () => {
-  fc.assert(
+test("any number is read back unchanged", async () => {
+  await fc.assert(
     fc.property(fc.double(), (value) => {
       const text = new MetricsText({ m: { type: "gauge", help: "h" } });
       text.add("m", NO_LABELS, value);

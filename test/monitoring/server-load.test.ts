@@ -58,7 +58,7 @@ async function longestPause(work: Promise<unknown>): Promise<number> {
     isOver = true;
   });
   let longest = 0;
-  for (let last = processorMillis(); !isOver; ) {
+  for (let last = processorMillis(); !isOver;) {
     await Bun.sleep(1);
     const now = processorMillis();
     longest = Math.max(longest, now - last);

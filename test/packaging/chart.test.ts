@@ -77,7 +77,7 @@ writeFileSync(EXAMPLE, BLOCKS[0]!);
 
 function runHelm(...args: string[]): { readonly code: number; readonly out: string; readonly err: string } {
   const run = Bun.spawnSync([helm!, ...args], { cwd: ROOT, stdout: "pipe", stderr: "pipe" });
-  return { code: run.exitCode, out: `${run.stdout}`, err: `${run.stderr}` };
+  return { code: run.exitCode ?? 1, out: `${run.stdout}`, err: `${run.stderr}` };
 }
 
 /** What the chart writes with the example's values and `values`. */

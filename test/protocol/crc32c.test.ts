@@ -1,7 +1,7 @@
 // CRC-32C compared with the vectors of RFC 3720 and with a calculation bit by bit.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { crc32c, maskedCrc32c } from "../../src/protocol/s2/crc32c.ts";
 import { WordBuffer } from "../../src/protocol/s2/word-buffer.ts";
 
@@ -28,8 +28,8 @@ test("the checksum equals the vectors of RFC 3720", () => {
   for (const [bytes, crc] of cases) expect(crc32c(new WordBuffer(bytes), 0, bytes.length)).toBe(crc);
 });
 
-test("any part of a buffer has the same checksum as calculated bit by bit", () => {
-  fc.assert(
+test("any part of a buffer has the same checksum as calculated bit by bit", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.nat(100), fc.nat(100), (bytes, a, b) => {
       const from = Math.min(a, b, bytes.length);
       const to = Math.min(Math.max(a, b), bytes.length);

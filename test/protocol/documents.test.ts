@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { connect } from "../../src/protocol/connect.ts";
 import { commandAccount, gatewayInfo, readObject } from "../../src/protocol/documents.ts";
 import { bytes } from "../support/bytes.ts";
@@ -128,9 +128,9 @@ test("nesting is counted correctly if strings contain brackets", () => {
   expect(fieldsOf(`{"user":"u","pass":"${password}"}`)?.get("pass")).toBe(JSON.parse(`"${password}"`));
 });
 
-test("random input never throws", () => {
+test("random input never throws", async () => {
   const text = fc.stringMatching(/^[{}[\]",:\\0-9a-z ]{0,60}$/);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.json(), text), fc.uint8Array({ maxLength: 8 }), (json, more) => {
       const whole = new Uint8Array([...bytes(json), ...more]);
       const fields = readObject(whole, 0, whole.length);
@@ -142,8 +142,8 @@ test("random input never throws", () => {
   );
 });
 
-test("every JSON object within the nesting limit is parsed", () => {
-  fc.assert(
+test("every JSON object within the nesting limit is parsed", async () => {
+  await fc.assert(
     fc.property(fc.dictionary(fc.string(), fc.oneof(fc.string(), fc.integer(), fc.boolean())), (object) => {
       const fields = fieldsOf(JSON.stringify(object));
       expect(fields).not.toBeNull();
@@ -153,10 +153,10 @@ test("every JSON object within the nesting limit is parsed", () => {
   );
 });
 
-test("the account of a gateway command must be valid base64", () => {
+test("the account of a gateway command must be valid base64", async () => {
   expect(commandAccount("JEc=")).toEqual(Buffer.from("$G"));
   expect(commandAccount("QUNDT1VOVA==")).toEqual(Buffer.from("ACCOUNT"));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: "grapheme", minLength: 1 }), (name) => {
       const bytes = Buffer.from(name, "utf8");
       expect(commandAccount(bytes.toString("base64"))).toEqual(bytes);

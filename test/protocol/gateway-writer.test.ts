@@ -1,7 +1,7 @@
 // The parser reads what the writer writes, and the writer only produces lines that its side may send.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { connect } from "../../src/protocol/connect.ts";
 import { commandAccount, gatewayInfo, readObject } from "../../src/protocol/documents.ts";
 import {
@@ -76,8 +76,8 @@ test("CONNECT contains the gateway name, and credentials only if there are any",
   expect(closed).toMatchObject({ user: 'u"1', pass: "p\r\nPING" });
 });
 
-test("start and complete may contain any account name", () => {
-  fc.assert(
+test("start and complete may contain any account name", async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom(2 as const, 3 as const),
       fc.string({ unit: "grapheme", minLength: 1 }),
@@ -90,8 +90,8 @@ test("start and complete may contain any account name", () => {
   );
 });
 
-test("documents contain no line break, whatever the names contain", () => {
-  fc.assert(
+test("documents contain no line break, whatever the names contain", async () => {
+  await fc.assert(
     fc.property(fc.string(), fc.string(), (name, url) => {
       const self = { ...SELF, serverName: name, gateway: name, url };
       const lines = [infoLine(self), connectLine(self, name, url), gossipLine(name, name, [url])];

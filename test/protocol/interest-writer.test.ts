@@ -1,7 +1,7 @@
 // The parser reads the interest lines that the writer writes, and their bytes are those of nats-server.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type InterestLine, interestLineBytes, writeInterest } from "../../src/protocol/interest-writer.ts";
 import { byteByByte, bytes, latin } from "../support/bytes.ts";
 import { Desk, readAll, takeServer } from "../support/readings.ts";
@@ -19,27 +19,32 @@ function written(parts: Partial<InterestLine>, subject = "a.*"): string {
 const word = fc.stringMatching(/^[!-~]{1,40}$/);
 const weights = fc.oneof(fc.constant(0), fc.integer({ min: 1, max: 999_999_999 }));
 
-test.each(["gateway", "leaf"] as const)("lines for a %s are parsed back to their fields", (protocol) => {
-  fc.assert(
-    fc.property(word, word, fc.option(word, { freq: 2 }), weights, (name, subject, queue, members) => {
-      const isLeaf = protocol === "leaf";
-      const weight = isLeaf ? members : Math.min(members, 1);
-      const head = isLeaf ? ({ verb: "LS" } as const) : { account: bytes(name) };
-      const line = bytes(written({ ...head, queue: queue === null ? null : bytes(queue), weight }, subject));
-      for (const chunks of [[line], byteByByte(line)]) {
-        expect(readAll(new Desk()[protocol](), takeServer, chunks)).toEqual([
-          {
-            op: weight > 0 ? "Subscribe" : "Unsubscribe",
-            accountText: isLeaf ? "" : name,
-            subject,
-            queue: queue ?? "",
-            weight: weight > 0 && queue !== null ? weight : 1,
-          },
-        ]);
-      }
-    }),
-  );
-});
+test.each(["gateway", "leaf"] as const)(
+  "lines for a %s are parsed back to their fields",
+  async (protocol) => {
+    await fc.assert(
+      fc.property(word, word, fc.option(word, { freq: 2 }), weights, (name, subject, queue, members) => {
+        const isLeaf = protocol === "leaf";
+        const weight = isLeaf ? members : Math.min(members, 1);
+        const head = isLeaf ? ({ verb: "LS" } as const) : { account: bytes(name) };
+        const line = bytes(
+          written({ ...head, queue: queue === null ? null : bytes(queue), weight }, subject),
+        );
+        for (const chunks of [[line], byteByByte(line)]) {
+          expect(readAll(new Desk()[protocol](), takeServer, chunks)).toEqual([
+            {
+              op: weight > 0 ? "Subscribe" : "Unsubscribe",
+              accountText: isLeaf ? "" : name,
+              subject,
+              queue: queue ?? "",
+              weight: weight > 0 && queue !== null ? weight : 1,
+            },
+          ]);
+        }
+      }),
+    );
+  },
+);
 
 const [origin, account, queue] = [bytes("edge"), bytes("$G"), bytes("q")];
 

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { readObject } from "../../src/protocol/documents.ts";
 import { type LeafInfo, leafConnect, leafInfo } from "../../src/protocol/leaf-documents.ts";
 import { bytes } from "../support/bytes.ts";
@@ -295,13 +295,13 @@ test("the fields that CONNECT of nats-server 2.9 omits have defaults", () => {
   expect(new Set(Object.values(rest))).toEqual(new Set(["", false, 0]));
 });
 
-test("random documents never throw, and give only valid subjects", () => {
+test("random documents never throw, and give only valid subjects", async () => {
   const name = fc.constantFrom(...`${INFO_NAMES} ${CONNECT_NAMES} allow deny`.split(" "));
   const documents = fc.oneof(
     fc.dictionary(name, fc.jsonValue()),
     fc.dictionary(name, fc.dictionary(name, fc.jsonValue())),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(documents, (document) => {
       const info = infoOf(document);
       expect(typeof info.serverId).toBe("string");

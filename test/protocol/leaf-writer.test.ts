@@ -2,7 +2,7 @@
 // produces lines that its side may send.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { readObject } from "../../src/protocol/documents.ts";
 import {
   type LeafConnect,
@@ -254,8 +254,8 @@ test("an empty password is sent, because it differs from none", () => {
   expect(leafConnectLine({ ...SPOKE, user: "u" })).not.toContain("pass");
 });
 
-test("documents contain no line break, whatever the names contain", () => {
-  fc.assert(
+test("documents contain no line break, whatever the names contain", async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: "binary" }), fc.string(), (name, url) => {
       const hub = { ...HUB, serverName: name, cluster: name, urls: [url], webSocketUrls: [url] };
       const permission = { allow: [name], deny: [url] };

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Op } from "../../src/protocol/op.ts";
 import { verbTable } from "../../src/protocol/verbs.ts";
 import { anyCuts, byteByByte, bytes, cutAt, everyCut, joined } from "../support/bytes.ts";
@@ -60,11 +60,11 @@ describe.each(PROTOCOLS)("%s", (protocol) => {
     }
   });
 
-  test("a valid stream gives the frames that were written, however its bytes are split", () => {
+  test("a valid stream gives the frames that were written, however its bytes are split", async () => {
     const cutLinks = anyLines(protocol).chain((lines) =>
       fc.tuple(fc.constant(lines), anyCuts(lines.reduce((sum, { bytes }) => sum + bytes.length, 0))),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(cutLinks, ([lines, cuts]) => {
         const whole = joined(lines.map(({ bytes }) => bytes));
         const expected = lines.map(({ expected }) => expected);
@@ -75,13 +75,13 @@ describe.each(PROTOCOLS)("%s", (protocol) => {
     );
   });
 
-  test("arguments are parsed the same with single and with additional blanks", () => {
+  test("arguments are parsed the same with single and with additional blanks", async () => {
     const word = fc.oneof(
       fc.stringMatching(/^[a-zA-Z0-9_$.+|-]{1,12}$/),
       fc.constantFrom("|", "+", "0", "12"),
     );
     const verb = fc.constantFrom(...VERBS[protocol]);
-    fc.assert(
+    await fc.assert(
       fc.property(verb, fc.array(word, { maxLength: 6 }), (verb, words) => {
         const [plain, other] = ["", " "].map((blank) => {
           const line = `${[verb, ...words, "12"].join(" ")}${blank}\r\n`;
@@ -97,9 +97,9 @@ describe.each(PROTOCOLS)("%s", (protocol) => {
     );
   });
 
-  test("the text of a canonical frame can be forwarded unchanged", () => {
+  test("the text of a canonical frame can be forwarded unchanged", async () => {
     let [canonical, tails] = [0, 0];
-    fc.assert(
+    await fc.assert(
       fc.property(anyLines(protocol), (lines) => {
         for (const reading of read(protocol, joined(lines.map(({ bytes }) => bytes)))) {
           if (!("canonical" in reading)) continue;
@@ -119,9 +119,9 @@ describe.each(PROTOCOLS)("%s", (protocol) => {
     expect(tails).toBeGreaterThan(canonical);
   });
 
-  test("random input never throws, uses limited memory, and gives one result however it is split", () => {
+  test("random input never throws, uses limited memory, and gives one result however it is split", async () => {
     const take = protocol === "client" ? takeClient : takeServer;
-    fc.assert(
+    await fc.assert(
       fc.property(anyGarbage(protocol), anyCuts(300), (whole, cuts) => {
         const limited = () => {
           const reader = new Desk()[protocol](5_000);

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytesOf, textOf } from "../../src/lib/bytes.ts";
 import { SeededRandom } from "../../src/lib/random.ts";
 import { SubjectTransform, withPlaceholders, withWildcards } from "../../src/protocol/subject/mapping.ts";
@@ -59,9 +59,9 @@ describe("vectors of nats-server", () => {
 const TOKEN = fc.stringMatching(/^[a-z0-9_-]{1,6}$/);
 
 describe("properties", () => {
-  test("a strict transform and its reverse give the original subject", () => {
+  test("a strict transform and its reverse give the original subject", async () => {
     const pattern = fc.array(fc.oneof(TOKEN, fc.constant("*")), { minLength: 1, maxLength: 6 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         pattern,
         fc.boolean(),
@@ -83,10 +83,10 @@ describe("properties", () => {
     );
   });
 
-  test("a mapped subject matches the pattern of the destination", () => {
+  test("a mapped subject matches the pattern of the destination", async () => {
     const transform = compiled("a.*.*.>", "b.{{wildcard(2)}}.$1.>");
     const pattern = bytesOf(withWildcards(transform.destination).pattern);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(TOKEN, { minLength: 3, maxLength: 6 }), (names) => {
         const mapped = bytesOf(map(transform, ["a", ...names].join(".")));
         expect(matches(pattern, 0, pattern.length, mapped, 0, mapped.length)).toBe(true);
@@ -94,9 +94,9 @@ describe("properties", () => {
     );
   });
 
-  test("a partition is within its range and depends only on the named tokens", () => {
+  test("a partition is within its range and depends only on the named tokens", async () => {
     const transform = compiled("*.*", "p.{{partition(7,2)}}");
-    fc.assert(
+    await fc.assert(
       fc.property(TOKEN, TOKEN, TOKEN, (first, second, other) => {
         const mapped = map(transform, `${first}.${second}`);
         expect(Number(mapped.slice(2))).toBeLessThan(7);

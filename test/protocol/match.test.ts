@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { collides, covers, matches } from "../../src/protocol/subject/match.ts";
 
@@ -73,12 +73,12 @@ test("patterns collide if a subject matches both", () => {
 // Every literal of up to four tokens over three letters; `c` is in no pattern.
 const UNIVERSE = literals(4);
 
-test("matches, covers and collides agree with a comparison of all subjects", () => {
+test("matches, covers and collides agree with a comparison of all subjects", async () => {
   const tokens = fc.array(fc.constantFrom("a", "b", "*"), { minLength: 0, maxLength: 3 });
   const pattern = fc
     .tuple(tokens, fc.boolean())
     .map(([head, tail]) => (tail || head.length === 0 ? [...head, ">"] : head).join("."));
-  fc.assert(
+  await fc.assert(
     fc.property(pattern, pattern, (a, b) => {
       const ofA = UNIVERSE.map((literal) => naive(a, literal));
       const ofB = UNIVERSE.map((literal) => naive(b, literal));

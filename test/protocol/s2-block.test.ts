@@ -1,7 +1,7 @@
 // Single S2 blocks: every element at the limits of its lengths, and every kind of error.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { S2_BLOCK_BYTES_MAX } from "../../src/lib/limits.ts";
 import { decodeBlock, decodedLength } from "../../src/protocol/s2/s2-block.ts";
 import { WordBuffer } from "../../src/protocol/s2/word-buffer.ts";
@@ -145,11 +145,11 @@ test("the vectors contain every element, repeats of all formats and offsets over
   expect([...seen].sort()).toEqual([...ELEMENTS, "r0", "r1", "r2", "r3", "far"].sort());
 });
 
-test("random input gives the same result as the naive decoder", () => {
+test("random input gives the same result as the naive decoder", async () => {
   // Small numbers create valid elements; a short length at the start creates blocks that may be valid.
   const byte = fc.oneof(fc.nat(255), fc.nat(20), fc.constantFrom(0x01, 0x05, 0x0c, 0x11, 0x15));
   let held = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(40), fc.array(byte, { maxLength: 24 }), (length, elements) => {
       const block = Uint8Array.from([length, ...elements]);
       const expected = naiveBlock(block);
@@ -161,14 +161,14 @@ test("random input gives the same result as the naive decoder", () => {
   expect(held).toBeGreaterThan(20);
 });
 
-test("random valid elements give the same result as the naive decoder", () => {
+test("random valid elements give the same result as the naive decoder", async () => {
   const element = fc.oneof(
     fc.uint8Array({ minLength: 1, maxLength: 60 }).map((data) => [(data.length - 1) << 2, ...data]),
     fc.tuple(fc.nat(7), fc.integer({ min: 1, max: 40 })).map(([n, offset]) => [(n << 2) | 1, offset]),
     fc.tuple(fc.nat(63), fc.integer({ min: 1, max: 40 })).map(([n, offset]) => [(n << 2) | 2, offset, 0]),
     fc.nat(255).map((n) => [0x15, 0, n]),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(element, { maxLength: 20 }), (elements) => {
       const start = [(39 << 2) | 0, ...Array.from({ length: 40 }, (_, i) => i), 0x01, 0x07];
       const body = [...start, ...elements.flat()];

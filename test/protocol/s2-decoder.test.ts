@@ -1,7 +1,7 @@
 // The S2 stream format: every stream of the reference encoder, split at any position, and each limit.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { S2_BLOCK_BYTES_MAX, S2_FEED_BYTES_MAX } from "../../src/lib/limits.ts";
 import { maskedCrc32c } from "../../src/protocol/s2/crc32c.ts";
 import { S2Buffers } from "../../src/protocol/s2/s2-buffers.ts";
@@ -73,10 +73,10 @@ test("a stream gives the same result when it is split at any byte", () => {
   expect(sha256(decodeAll(whole(), byteByByte(stream)).plain)).toBe(plainHash);
 });
 
-test("consecutive streams give the same result however they are split", () => {
+test("consecutive streams give the same result however they are split", async () => {
   const { stream, plainHash } = vector("flushes");
   const cuts = anyCuts(stream.length);
-  fc.assert(
+  await fc.assert(
     fc.property(cuts, (positions) => {
       expect(sha256(decodeAll(whole(), cutAt(stream, positions)).plain)).toBe(plainHash);
     }),

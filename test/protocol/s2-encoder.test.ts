@@ -1,7 +1,7 @@
 // The decoder reads what the encoder writes, at every level, and the output never exceeds its maximum size.
 
 import { expect, spyOn, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { S2_BLOCK_BYTES } from "../../src/lib/limits.ts";
 import { maskedCrc32c } from "../../src/protocol/s2/crc32c.ts";
 import { S2Compressor } from "../../src/protocol/s2/s2-compressor.ts";
@@ -54,9 +54,9 @@ const repetitive = fc
   });
 
 for (const level of LEVELS) {
-  test(`at ${level} flushes of any size are decoded to the original`, () => {
+  test(`at ${level} flushes of any size are decoded to the original`, async () => {
     const flush = fc.oneof(repetitive, fc.uint8Array({ maxLength: 300 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(flush, { maxLength: 4 }), (flushes) => {
         const encoder = new S2Encoder(level);
         const streams = flushes.map((plain) => encoded(encoder, plain));
@@ -143,9 +143,9 @@ test("the level may change between two flushes", () => {
   expect(streams[3]!.length).toBeLessThan(streams[0]!.length / 2);
 });
 
-test("encoders that share a compressor write what each would write alone", () => {
+test("encoders that share a compressor write what each would write alone", async () => {
   const writes = fc.array(fc.tuple(fc.nat(LEVELS.length - 1), fc.nat(5), fc.nat(2)), { maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(repetitive, { minLength: 6, maxLength: 6 }), writes, (blocks, order) => {
       const compressor = new S2Compressor();
       const pairs = LEVELS.map((level) => [new S2Encoder(level, compressor), new S2Encoder(level)] as const);
@@ -186,12 +186,12 @@ test("the native module is not called for a small block without repetitions", ()
   expect(compress).toHaveBeenCalledTimes(1);
 });
 
-test("a small block is at most a few bytes longer than Snappy would make it", () => {
+test("a small block is at most a few bytes longer than Snappy would make it", async () => {
   const compress = snappy();
   if (compress instanceof Error) throw compress;
   const traffic = plainOf("flushes");
   const compressor = new S2Compressor();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(traffic.length - 300), fc.integer({ min: 1, max: 300 }), (from, length) => {
       const plain = traffic.subarray(from, from + length);
       const sent = compressor.blockOf(plain).compressed ?? plain;

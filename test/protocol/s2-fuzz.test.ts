@@ -1,7 +1,7 @@
 // Damaged S2 streams: the decoder always returns a result, and never wrong data.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { S2_BLOCK_BYTES_MAX } from "../../src/lib/limits.ts";
 import { decodeBlock, decodedLength } from "../../src/protocol/s2/s2-block.ts";
 import { S2Decoder } from "../../src/protocol/s2/s2-decoder.ts";
@@ -46,9 +46,9 @@ function flipped(stream: Uint8Array, bits: readonly (readonly [number, number, b
   return out;
 }
 
-test("a stream with flipped bits gives only blocks that it contained", () => {
+test("a stream with flipped bits gives only blocks that it contained", async () => {
   let broken = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...originals), flips, anyCuts(20_000), ({ stream, parts }, bits, cuts) => {
       const known = new Set(parts.map((part) => Bun.hash(part)));
       const decoder = new S2Decoder(S2_BLOCK_BYTES_MAX);
@@ -86,11 +86,11 @@ test("a flipped bit in a block or checksum is detected, and earlier blocks are c
   }
 });
 
-test("random input after an identifier never throws", () => {
+test("random input after an identifier never throws", async () => {
   const identifier = Buffer.from("\xff\x06\0\0S2sTwO", "latin1");
   const body = fc.uint8Array({ maxLength: 60 });
   const chunk = fc.tuple(fc.constantFrom(0x00, 0x00, 0x01, 0xfe, 0xff, 0x40), fc.nat(70), body);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(chunk, { maxLength: 5 }), anyCuts(300), (chunks, cuts) => {
       const parts = chunks.map(([type, size, bytes]) => Buffer.from([type, size, 0, 0, ...bytes]));
       const { plain } = decodeAll(new S2Decoder(1_000), cutAt(Buffer.concat([identifier, ...parts]), cuts));
@@ -100,13 +100,13 @@ test("random input after an identifier never throws", () => {
   );
 });
 
-test("the decoder and a naive one accept the same blocks and give the same output", () => {
+test("the decoder and a naive one accept the same blocks and give the same output", async () => {
   const blocks = originals.flatMap(({ stream }) =>
     [...chunksOf(stream)].filter(({ type }) => type === 0).map(({ body }) => body.subarray(4)),
   );
   const cuts = fc.tuple(fc.nat(20), fc.nat(20));
   let refused = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...blocks),
       flips,

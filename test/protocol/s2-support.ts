@@ -100,7 +100,7 @@ export function naiveBlock(
 
 /** The chunks of a complete stream. */
 export function* chunksOf(stream: Uint8Array): Generator<{ type: number; body: Uint8Array }> {
-  for (let at = 0; at < stream.length; ) {
+  for (let at = 0; at < stream.length;) {
     const size = stream[at + 1]! + stream[at + 2]! * 2 ** 8 + stream[at + 3]! * 2 ** 16;
     yield { type: stream[at]!, body: stream.subarray(at + 4, at + 4 + size) };
     at += 4 + size;

@@ -2,7 +2,7 @@
 // streams, positions.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { LineReader } from "../../src/protocol/line-reader.ts";
 import { Op } from "../../src/protocol/op.ts";
 import { anyCuts, byteByByte, bytes, cutAt, inChunksOf, joined, latin } from "../support/bytes.ts";
@@ -193,13 +193,13 @@ test("a line with 30,000 arguments is parsed correctly", () => {
   expect((message as Message).queues).toBe(queues);
 });
 
-test("two streams that share a receive window do not affect each other", () => {
+test("two streams that share a receive window do not affect each other", async () => {
   const protocols = fc.constantFrom<Protocol>("client", "gateway", "leaf");
   const stream = protocols.chain((protocol) =>
     fc.record({ protocol: fc.constant(protocol), lines: anyLines(protocol), cuts: anyCuts(400) }),
   );
-  fc.assert(
-    fc.property(stream, stream, (...streams) => {
+  await fc.assert(
+    fc.property(fc.tuple(stream, stream), (streams) => {
       const desk = new Desk();
       const sides = streams.map(({ protocol, lines, cuts }) => ({
         reader: desk[protocol](),
@@ -313,7 +313,7 @@ test("a slice of a frame is a copy, even if the chunk is a Buffer", () => {
 
 test.each(["client", "gateway", "leaf", "route"] as const)(
   "a %s stream gives the same frames, skips and fault, however it is split and wherever it is parsed",
-  (protocol) => {
+  async (protocol) => {
     const inputs = fc.record({
       lines: anyLines(protocol),
       garbage: anyGarbage(protocol),
@@ -339,6 +339,6 @@ test.each(["client", "gateway", "leaf", "route"] as const)(
       for (const chunks of [[whole], cutAt(whole, cuts), byteByByte(whole)])
         expect(read(chunks, staging)).toEqual(expected);
     });
-    fc.assert(isSame, { numRuns: 200 });
+    await fc.assert(isSame, { numRuns: 200 });
   },
 );

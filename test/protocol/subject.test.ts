@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytesOf } from "../../src/lib/bytes.ts";
 import { hasWildcard, isLiteral, isValidSubject, tokenCount } from "../../src/protocol/subject/subject.ts";
 
@@ -44,18 +44,18 @@ test("a wildcard is a whole token", () => {
   }
 });
 
-test("the number of tokens is counted", () => {
+test("the number of tokens is counted", async () => {
   expect(tokenCount(bytesOf("a"), 1, 1)).toBe(0);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom("a", "bc", "*", ">"), { minLength: 1 }), (tokens) => {
       expect(within(tokens.join("."), tokenCount)).toBe(tokens.length);
     }),
   );
 });
 
-test("validity agrees with a simple check of the split subject", () => {
+test("validity agrees with a simple check of the split subject", async () => {
   const text = fc.string({ unit: fc.constantFrom("a", ".", "*", ">", " "), maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(text, (subject) => {
       const tokens = subject.split(".");
       const valid = tokens.every(

@@ -2,7 +2,7 @@
 
 import { afterAll, setDefaultTimeout } from "bun:test";
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { restartSeededSequence, TEST_SEED } from "../lab/seed.ts";
 import { checkLogs } from "../lab/unexpected-errors.ts";
 import { UNIT_JIT } from "./jit.ts";

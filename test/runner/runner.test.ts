@@ -17,7 +17,7 @@ const dir = mkdtempSync(join(tmpdir(), "isthmus-runner-"));
 afterAll(() => rmSync(dir, { recursive: true }));
 
 const IMPORTS = `import { describe, expect, test } from "bun:test";
-import fc from "${Bun.resolveSync("fast-check", REPO_ROOT)}";
+import * as fc from "${Bun.resolveSync("fast-check", REPO_ROOT)}";
 import { seededId } from "${REPO_ROOT}/test/lab/seed.ts";
 import { ALLOWED_SKIPS, describeUnless, testUnless } from "${REPO_ROOT}/test/lab/skip.ts";`;
 const PASSES = `test("passes", () => {});`;

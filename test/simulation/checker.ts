@@ -182,7 +182,7 @@ function touches([began, ended]: readonly [Millis, Millis], { since, until }: Wi
 /** A fault that only delays messages extends the window, as do others that follow soon. */
 function windowOf(at: Millis, pauses: readonly (readonly [Millis, Millis])[]): Window {
   let window: Window = { since: at - SETTLE_MILLIS, until: at + SETTLE_MILLIS, isDelayed: false };
-  for (let left = [...pauses], isOver = false; !isOver; ) {
+  for (let left = [...pauses], isOver = false; !isOver;) {
     const near = left.filter((pause) => touches(pause, window));
     left = left.filter((pause) => !near.includes(pause));
     isOver = near.length === 0;

@@ -64,7 +64,7 @@ export class VirtualClock implements Clock {
     const last = heap.pop()!;
     if (heap.length === 0) return;
     heap[0] = last;
-    for (let parent = 0; ; ) {
+    for (let parent = 0; ;) {
       let least = parent;
       for (let child = parent * 2 + 1; child <= parent * 2 + 2; child++) {
         if (child < heap.length && before(heap[child]!, heap[least]!)) least = child;

@@ -52,7 +52,7 @@ export class Stream {
       taken = 1 + below(this.random, taken);
     if (taken < length) this.#wantsDrain = true;
     const chunkMax = Math.max(this.chunkMax, taken / WRITE_CHUNKS);
-    for (let at = 0; at < taken; ) {
+    for (let at = 0; at < taken;) {
       const size = Math.min(taken - at, 1 + below(this.random, chunkMax));
       this.#push(buf.slice(from + at, from + at + size));
       at += size;

@@ -1,6 +1,6 @@
 // Byte streams for tests: built from text, and split at any position, as a network may do.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** UTF-8 bytes. */
 export function bytes(text: string): Uint8Array {

@@ -64,7 +64,7 @@ export class BytePeer<S extends CompressibleSession = LeafSession> {
   /** Reads the pending output in S2 format and returns its lines. */
   received(): string[] {
     const bytes = this.takeBytes();
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const size = bytes[at + 1]! | (bytes[at + 2]! << 8) | (bytes[at + 3]! << 16);
       if (bytes[at] !== 0xff) this.chunkTypes.push(bytes[at]!);
       at += 4 + size;

@@ -1,6 +1,6 @@
 // Random valid lines of each protocol with their expected results, written independently of the parser.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { hashBytes, hashStart } from "../../src/lib/hash.ts";
 import { bytes, joined, latin } from "./bytes.ts";
 import { isAccounted } from "./line-vectors.ts";

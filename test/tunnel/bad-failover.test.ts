@@ -1,7 +1,7 @@
 // Distant regions and tunnels that misuse a failover.
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { problemsOf } from "../../src/monitoring/status/problems/problems.ts";
 import { type Notice, noticeLine } from "../../src/tunnel/lines/extensions.ts";
 import { Failing } from "./failing.ts";
@@ -118,7 +118,7 @@ describe("a remote tunnel", () => {
     world.far[world.current.host]!.driver.turn();
   }
 
-  test("that sends notices in any order causes no uncounted loss and no duplicate", () => {
+  test("that sends notices in any order causes no uncounted loss and no duplicate", async () => {
     const notice = fc.constantFrom<Notice>(
       "leaving",
       "stopped",
@@ -136,7 +136,7 @@ describe("a remote tunnel", () => {
       expect(world.arrived).toEqual(Array.from({ length: world.sentCount }, (_, i) => i));
       expect([world.connection.failover!.state, world.dialer.isClosed]).toEqual(["Connected", false]);
     };
-    fc.assert(fc.property(fc.array(notice, { maxLength: 6 }), holds), { numRuns: 20 });
+    await fc.assert(fc.property(fc.array(notice, { maxLength: 6 }), holds), { numRuns: 20 });
   });
 
   test("that sends endless notices causes few dials", () => {

@@ -1,7 +1,7 @@
 // Peers that flood a tunnel, or send what no nats-server does.
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { REGION_CONNECTIONS_MAX, UNKNOWN_LINE_BYTES } from "../../src/lib/limits.ts";
 import { connectLine, infoLine } from "../lab/raw/raw-gateway.ts";
 import { GATEWAY_PORT } from "../simulation/server.ts";
@@ -271,7 +271,7 @@ describe("after the login", () => {
     expect(dialers.map(({ isClosed }) => isClosed).indexOf(true)).toBe(REGION_CONNECTIONS_MAX);
   });
 
-  test("lines in any spelling pass the traffic classes, or close their own connection", () => {
+  test("lines in any spelling pass the traffic classes, or close their own connection", async () => {
     const world = new Tunneled({ gateway: { link: { compression: "off" } } });
     const blank = fc.constantFrom(" ", " ", " ", "  ", "\t", " \r ");
     const word = fc.constantFrom("APP", "SYS", "a.b", "$NRG.R", "_GR_.", "+", "|", "0", "2", "é", "\0", "{}");
@@ -293,7 +293,7 @@ describe("after the login", () => {
       expect(acceptor.messages.filter((each) => each === "APP bulk").length).toBe(20);
       dialer.end.terminate();
     });
-    fc.assert(property, { numRuns: 50 });
+    await fc.assert(property, { numRuns: 50 });
   });
 });
 

@@ -1,7 +1,7 @@
 // A tunnel on a link that keeps up: what passes, when it compresses, and what it says about its own load.
 
 import { describe, expect, setDefaultTimeout, spyOn, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { runAtOnce } from "../../src/monitoring/query/slices.ts";
 import { problemsOf } from "../../src/monitoring/status/problems/problems.ts";
 import { TrafficPeriods } from "../../src/monitoring/status/traffic/periods.ts";
@@ -51,7 +51,7 @@ describe.each([
     fc.constantFrom("RMSG APP a 1\r\nxx\r\n", "RMSG APP a one\r\n", "HMSG APP a 3 2\r\nxx\r\n", "SEND a\r\n"),
   );
 
-  test("the peer gets the same messages and errors, however the input is split", () => {
+  test("the peer gets the same messages and errors, however the input is split", async () => {
     const world = new Tunneled(east, west);
     Object.assign(world.wan, { window: 2 ** 24 });
     const deliver = (pieces: readonly string[]) => {
@@ -83,7 +83,7 @@ describe.each([
       expect(split.outcome).toEqual(whole.outcome);
       expect(split.outcome.isClosed).toBe(malformed !== "");
     });
-    fc.assert(property, { numRuns: 25 });
+    await fc.assert(property, { numRuns: 25 });
   });
 });
 

@@ -1,6 +1,5 @@
 // Opens a client connection to any NATS server, with the login and TLS settings of the `nats` command.
 
-import type { Socket } from "node:net";
 import {
   type Authenticator,
   connect,
@@ -180,24 +179,10 @@ function connectProblem(name: string, error: unknown, flag: LoadEnd["flag"]): st
   return `cannot connect to ${name} (${message}); check that this is a NATS server's client port`;
 }
 
-/**
- * Before it leaves a silent server, nats.js 3.4.0 waits until its socket has accepted all pending writes. If
- * the server's host has lost power, the socket stays full until TCP gives up, which takes about 15 minutes.
- * The library has no public way to end that wait and keep the subscriptions.
- */
-function abandonSocket(connection: NatsConnection): void {
-  type Transport = { readonly socket?: Socket | WebSocket };
-  const { socket } = (connection as NatsConnection & { protocol: { transport: Transport } }).protocol
-    .transport;
-  if (socket instanceof WebSocket) socket.terminate();
-  else socket?.destroy();
-}
-
 async function failureOf({ name, connection, reconnects }: Omit<Endpoint, "failure">): Promise<never> {
   // Over WebSocket, the client library reports a reconnect once more for each attempt that failed.
   let isDisconnected = false;
   for await (const status of connection.status()) {
-    if (status.type === "staleConnection") abandonSocket(connection);
     if (status.type === "disconnect") isDisconnected = true;
     if (status.type === "reconnect" && isDisconnected) {
       isDisconnected = false;

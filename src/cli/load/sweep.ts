@@ -23,7 +23,7 @@ export async function sweep(
   let highestRate: number | null = null;
   let lowestFailed: { readonly rate: number; readonly reason: SweepResult["endedBy"] } | null = null;
   let bisectionCount = 0;
-  for (let rate = firstRate; ; ) {
+  for (let rate = firstRate; ;) {
     const reason = await attempt(rate, stepper);
     if (reason === null) highestRate = rate;
     else if (highestRate === null || isFinal(reason)) return { highestRate, endedBy: reason };
@@ -53,7 +53,7 @@ function isFinal(reason: SweepResult["endedBy"]): boolean {
  * rate holds or fails by two of three attempts. A loss is repeated only once, and is never outvoted.
  */
 async function attempt(rate: number, stepper: Stepper): Promise<SweepResult["endedBy"] | null> {
-  for (let [heldCount, failedCount, hasLost] = [0, 0, false]; ; ) {
+  for (let [heldCount, failedCount, hasLost] = [0, 0, false]; ;) {
     const step = await stepper.run(rate);
     if (typeof step === "string") return step;
     const { failure, limitedBy } = step;

@@ -76,7 +76,7 @@ function readQuoted(cursor: ConfCursor): ConfScalar {
 function readBlock(cursor: ConfCursor): ConfScalar {
   const start = cursor.at;
   const source = cursor.text;
-  for (let from = start; ; ) {
+  for (let from = start; ;) {
     const end = source.indexOf("\n)", from);
     if (end < 0) throw cursor.fault("the text is not closed; write ) alone on a line at its end", start);
     from = end + 1;

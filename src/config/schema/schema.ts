@@ -84,11 +84,7 @@ interface ChoiceKind<T = unknown> extends Typed<T> {
 }
 
 export type ValueKind<T = unknown> =
-  | ScalarKind<T>
-  | ListKind<T>
-  | TableKind<T>
-  | BlockKind<T>
-  | ChoiceKind<T>;
+  ScalarKind<T> | ListKind<T> | TableKind<T> | BlockKind<T> | ChoiceKind<T>;
 
 /**
  * What a reload does with a changed key. A key without any of these fields inherits the rule of the enclosing

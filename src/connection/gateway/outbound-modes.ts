@@ -24,15 +24,7 @@ export type OutboundEvent = "RS+" | "RS-" | "A+" | "A-" | "Queue" | "Start" | "C
  *  - snapshot: removes all plain interest, but keeps the no-interest subjects until the snapshot is complete.
  *  - finish: removes the no-interest subjects. */
 export type OutboundAction =
-  | "none"
-  | "open"
-  | "addNoInterest"
-  | "removeNoInterest"
-  | "add"
-  | "drop"
-  | "forget"
-  | "snapshot"
-  | "finish";
+  "none" | "open" | "addNoInterest" | "removeNoInterest" | "add" | "drop" | "forget" | "snapshot" | "finish";
 
 type Row = Record<OutboundEvent, readonly [next: OutboundMode, action: OutboundAction] | null>;
 

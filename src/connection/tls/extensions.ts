@@ -35,7 +35,7 @@ export function childrenOf(element: DerElement | undefined): DerElement[] {
 /** Splits bytes into consecutive elements. Throws a RangeError if a length is malformed. */
 function elementsIn(bytes: Buffer): DerElement[] {
   const elements: DerElement[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = bytes.readUInt8(at + 1);
     // If the first byte is 128 or more, it says how many further bytes hold the length.
     const lengthBytes = first < 0x80 ? 0 : first - 0x80;

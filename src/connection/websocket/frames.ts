@@ -59,7 +59,7 @@ export class FrameReader {
   /** Parses a chunk, and unmasks it in place. Returns a description of the protocol error, or null. */
   feed(chunk: Uint8Array): string | null {
     this.unread = 0;
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       if (this.#left === 0) {
         this.#header[this.#headerBytes++] = chunk[at++]!;
         const size = this.#headerSize();

@@ -171,7 +171,7 @@ function* subjectLists(
   using cursor = store.cursor(state.account);
   const pace = new Pace();
   let isTruncated = false;
-  for (let seen = 0, lastLength = 0; seen < wanted && !isTruncated; ) {
+  for (let seen = 0, lastLength = 0; seen < wanted && !isTruncated;) {
     if (pace.isOver(lastLength)) yield;
     lastLength = 0;
     const node = cursor.next(); // Valid until the next yield.

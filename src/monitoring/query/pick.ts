@@ -51,7 +51,7 @@ function* firstOf<T>(all: Keyed<T>[], count: number): Sliced<Keyed<T>[]> {
   const left = yield* firstOf(all.slice(0, all.length >> 1), count);
   const right = yield* firstOf(all.slice(all.length >> 1), count);
   const merged: Keyed<T>[] = [];
-  for (let i = 0, j = 0; merged.length < Math.min(count, all.length); ) {
+  for (let i = 0, j = 0; merged.length < Math.min(count, all.length);) {
     const isLeft = j === right.length || (i < left.length && compare(left[i]!, right[j]!) <= 0);
     merged.push(isLeft ? left[i++]! : right[j++]!);
     if (merged.length % SORTED_AT_ONCE === 0) yield;

@@ -90,7 +90,7 @@ export class TimeBudget {
   /** Runs the remaining slices. Each pause is at least as long as the preceding slice, so that monitoring
    *  takes at most half of the time. `startedAt` is when the work on this response started. */
   async #finish<T>(sliced: Sliced<T>, startedAt: Millis): Promise<T> {
-    for (let from = startedAt; ; ) {
+    for (let from = startedAt; ;) {
       await this.clock.sleep(Math.ceil(this.clock.now() - from));
       // The pause was time for other work, which refills the allowance.
       this.#refilled();

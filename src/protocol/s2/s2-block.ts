@@ -154,7 +154,7 @@ function copyBack(out: Uint8Array, at: number, offset: number, size: number): vo
     for (let i = from, to = at; to < end; i++, to++) out[to] = out[i]!;
     return;
   }
-  for (let to = at; to < end; ) {
+  for (let to = at; to < end;) {
     const part = Math.min(to - from, end - to);
     out.copyWithin(to, from, from + part);
     to += part;

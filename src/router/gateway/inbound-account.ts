@@ -75,13 +75,7 @@ export type InboundEvent = "Missed" | "Full" | "First" | "Last" | "Switch" | "Wr
  *  - snapshot: send the start command, and then all plain interest.
  *  - finish: send the complete command. */
 export type InboundAction =
-  | "none"
-  | "addNoInterest"
-  | "removeNoInterest"
-  | "add"
-  | "drop"
-  | "snapshot"
-  | "finish";
+  "none" | "addNoInterest" | "removeNoInterest" | "add" | "drop" | "snapshot" | "finish";
 
 type Row = Record<InboundEvent, readonly [next: InboundMode, action: InboundAction] | null>;
 

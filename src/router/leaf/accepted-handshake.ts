@@ -20,11 +20,7 @@ import { closeForEarlyFault, connectRefusal, ownerOf } from "./admission.ts";
 import type { LeafHost } from "./session.ts";
 
 type AcceptedStep =
-  | "AwaitingConnect"
-  | "AwaitingCompressedConnect"
-  | "CheckingLogin"
-  | "AwaitingResumable"
-  | "Done";
+  "AwaitingConnect" | "AwaitingCompressedConnect" | "CheckingLogin" | "AwaitingResumable" | "Done";
 
 /** ResumableBegins is not raised if the connection resumes an earlier session's link. */
 type AcceptedResult = "Compressed" | "Admitted" | "AdmittedAsResumable" | "ResumableBegins";

@@ -199,7 +199,7 @@ export class RefusedInterest {
  *  memory. */
 function linesOf(bytes: Uint8Array): string[] {
   const lines: string[] = [];
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const end = bytes.indexOf(LF, at);
     if (end < 0) break;
     lines.push(latin1TextOf(bytes, at, end - 1));

@@ -25,12 +25,7 @@ import type { LeafSession } from "./session.ts";
 import type { LeafSolicited } from "./solicited.ts";
 
 type SolicitedStep =
-  | "AwaitingInfo"
-  | "AwaitingTls"
-  | "Negotiating"
-  | "AwaitingCompressedInfo"
-  | "AwaitingWelcome"
-  | "Done";
+  "AwaitingInfo" | "AwaitingTls" | "Negotiating" | "AwaitingCompressedInfo" | "AwaitingWelcome" | "Done";
 
 /** - TransportReady: TLS is established or not needed.
  *  - Welcomed: the hub has answered CONNECT with an INFO, or is too old to do so. */

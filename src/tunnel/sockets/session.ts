@@ -75,7 +75,7 @@ export abstract class TunnelSession extends ProtocolSession<TunnelingCore> {
 
   protected override readLines(now: Millis): void {
     const { reader } = this;
-    for (let copied = 0; copied > 0 ? this.reads : this.readsNext(); ) {
+    for (let copied = 0; copied > 0 ? this.reads : this.readsNext();) {
       const op = reader.next();
       if (op === Op.Starved) return;
       if (this.isTraced) this.trace(op, this.core.frame);

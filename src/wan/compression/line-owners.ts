@@ -26,9 +26,7 @@ const STREAM_REPLY = bytesOf("$JSC.R.");
 /** Which accounts a link carries. A leaf node connection carries a single account. For a gateway, which
  *  carries many, the value is a function that says whether buf[from, to) names the system account. */
 export type Carries =
-  | "one account"
-  | "system account"
-  | ((buf: Uint8Array, from: number, to: number) => boolean);
+  "one account" | "system account" | ((buf: Uint8Array, from: number, to: number) => boolean);
 
 /** `account` is the id of a leaf node connection's account. Omit it for a gateway. */
 export function carriedBy(core: Pick<FlowCore, "accounts" | "isSystem">, account?: number): Carries {

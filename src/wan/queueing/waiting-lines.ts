@@ -28,7 +28,7 @@ export class WaitingLines {
 
   /** Appends the whole lines buf[from, to). */
   copy(buf: Uint8Array, from: number, to: number): void {
-    for (let at = from; at < to; ) {
+    for (let at = from; at < to;) {
       const last = this.#bufferWithRoom();
       const count = Math.min(to - at, last.length - this.#to);
       this.#to = copyBytes(buf, at, at + count, last, this.#to);
@@ -40,7 +40,7 @@ export class WaitingLines {
   /** Moves the oldest `size` bytes to `target` at `at`, and returns their end there. */
   take(size: number, target: Uint8Array, at: number): number {
     const end = at + size;
-    for (let to = at; to < end; ) {
+    for (let to = at; to < end;) {
       const first = this.#buffers[0]!;
       const count = Math.min(end - to, first.length - this.#from);
       to = copyBytes(first, this.#from, this.#from + count, target, to);

@@ -301,7 +301,7 @@ export class ResumableLink {
   #read(input: Uint8Array, deliver: Deliver, isOwn = false): Ending | null {
     const connection = this.#connection;
     this.#idleAcknowledgements = 0;
-    for (let at = 0; at < input.length && connection === this.#connection; ) {
+    for (let at = 0; at < input.length && connection === this.#connection;) {
       // Stop at a pause, and keep the rest compressed: a few bytes can decompress to many.
       if (this.isPaused) {
         this.#unread = isOwn ? input.subarray(at) : input.slice(at);

@@ -25,7 +25,7 @@ export class UnacknowledgedBytes {
   }
 
   push(bytes: Uint8Array): void {
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const at = (this.to - this.#base) % BLOCK_BYTES;
       const index = Math.floor((this.to - this.#base) / BLOCK_BYTES);
       if (index === this.#blocks.length) this.#blocks.push(this.#spare.pop() ?? new Uint8Array(BLOCK_BYTES));
@@ -43,7 +43,7 @@ export class UnacknowledgedBytes {
     const end = position + length;
     assert(this.from <= position && end <= this.to, "only unacknowledged bytes are read");
     assert(at + length <= target.length, "unacknowledged bytes fit in their target");
-    for (let next = position; next < end; ) {
+    for (let next = position; next < end;) {
       const offset = (next - this.#base) % BLOCK_BYTES;
       const block = this.#blocks[Math.floor((next - this.#base) / BLOCK_BYTES)]!;
       const count = Math.min(end - next, BLOCK_BYTES - offset);

@@ -3,7 +3,7 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import { encodeUser, fmtCreds, parseCreds } from "@nats-io/jwt";
 import { createAccount, createCurve, createUser } from "@nats-io/nkeys";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseCredentials } from "../../../src/access/accounts/credentials.ts";
 import { bytesOf, textOf } from "../../../src/lib/bytes.ts";
 import { processorMillis } from "../../support/processor-time.ts";
@@ -92,9 +92,9 @@ describe("a credentials file is rejected", () => {
     }
   });
 
-  test("with any other text, without an exception and within a short time", () => {
+  test("with any other text, without an exception and within a short time", async () => {
     const line = fc.oneof(fc.constantFrom("---", "-----BEGIN-----", "", "a.b.c", seed), fc.string());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(line, { maxLength: 12 }), (lines) => {
         const found = parseCredentials(lines.join("\n"));
         if (found !== null) expect(found.seed).toBe(seed);

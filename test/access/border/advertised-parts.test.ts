@@ -1,7 +1,7 @@
 // Of a subscription that is wider than its allow list, a region learns only the parts within the list.
 
 import { expect, setDefaultTimeout, spyOn, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { AdvertisedParts } from "../../../src/access/border/advertised-parts.ts";
 import { SubjectRules } from "../../../src/access/border/rules.ts";
 import { SubjectFilter } from "../../../src/access/permissions/permission.ts";
@@ -52,7 +52,7 @@ const toggles = fc.array(fc.tuple(fc.constantFrom(...PATTERNS), fc.constantFrom(
   size: "max",
 });
 
-test("a region knows exactly the allowed parts of the present subscriptions", () => {
+test("a region knows exactly the allowed parts of the present subscriptions", async () => {
   const property = fc.property(toggles, toggles, (before, after) => {
     const server = serverOf();
     const client = server.client();
@@ -73,7 +73,7 @@ test("a region knows exactly the allowed parts of the present subscriptions", ()
       expect(learn(known, region.received())).toEqual([...new Set([...subscribed.values()].flat())].sort());
     }
   });
-  fc.assert(property, { numRuns: 20 });
+  await fc.assert(property, { numRuns: 20 });
 });
 
 test("a region in optimistic mode also knows exactly the allowed parts", () => {
@@ -157,7 +157,7 @@ test("the end of a wide pattern does not compare each narrower one with the whol
   expect([region.received(), narrowed.mock.calls.length]).toEqual([["RS- $G public.e0.>"], 1]);
 });
 
-test("the entries that cover a part give the same answer about that part as the whole lists", () => {
+test("the entries that cover a part give the same answer about that part as the whole lists", async () => {
   const pattern = fc
     .tuple(fc.array(fc.constantFrom("a", "b", "*"), { maxLength: 2 }), fc.constantFrom("a", "b", "*", ">"))
     .map((tokens) => tokens.flat().join("."));
@@ -175,7 +175,7 @@ test("the entries that cover a part give the same answer about that part as the 
     for (const part of [wide, other, ...parts])
       expect(rules.advertisesPart(bytes, bytesOf(part))).toBe(parts.includes(part));
   });
-  fc.assert(property, { numRuns: 2_000 });
+  await fc.assert(property, { numRuns: 2_000 });
 });
 
 test("a pattern that is advertised as whole entries does not keep another pattern's part alive", () => {

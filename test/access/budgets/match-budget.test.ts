@@ -1,7 +1,7 @@
 // The match cost of an account is limited, whoever sends the interest. Ordinary interest costs little.
 
 import { describe, expect, spyOn, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { InterestKind, Source } from "../../../src/connection/session/kind.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { CACHED_GROUPS_MAX } from "../../../src/lib/limits.ts";
@@ -207,7 +207,7 @@ function costOf(lines: Iterable<string>): number {
   return cost;
 }
 
-test("a shape is charged for its longest pattern and its most queue groups, after any changes", () => {
+test("a shape is charged for its longest pattern and its most queue groups, after any changes", async () => {
   const token = fc.constantFrom("a", "*", "c".repeat(70));
   const tokens = fc.array(token, { minLength: 1, maxLength: 2 });
   const queue = fc.constantFrom("", " q", " r", ` ${"s".repeat(130)}`);
@@ -216,7 +216,7 @@ test("a shape is charged for its longest pattern and its most queue groups, afte
   const bytes = server.core.store.bytes;
   const steps = fc.array(fc.tuple(line, fc.boolean()), { size: "large", maxLength: 200 });
   const peer = region("B");
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (changes) => {
       const held = new Set<string>();
       for (const [each, isAdded] of changes) {

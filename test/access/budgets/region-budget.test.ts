@@ -1,7 +1,7 @@
 // The budget of a region: what its connections together may make this server store.
 
 import { describe, expect, spyOn, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { RemoteRuleOptions } from "../../../src/access/border/rules.ts";
 import {
   type BudgetOptions,
@@ -344,7 +344,7 @@ describe("interest", () => {
     expect(4 * 1_000_000 * used).toBeLessThan(max);
   });
 
-  test("releases exactly what it was charged, whatever was refused meanwhile", () => {
+  test("releases exactly what it was charged, whatever was refused meanwhile", async () => {
     const token = fc.constantFrom("a", "b", "*", "_INBOX", "a.a.a.a.a.a.a.a", "x".repeat(130));
     const subject = fc.tuple(fc.array(token, { minLength: 1, maxLength: 3 }), fc.constantFrom("", ".>"));
     const line = fc.tuple(fc.boolean(), subject, fc.constantFrom("", " q"));
@@ -374,7 +374,7 @@ describe("interest", () => {
         ]);
       },
     );
-    fc.assert(run, { numRuns: 150 });
+    await fc.assert(run, { numRuns: 150 });
   });
 
   test("in replies is charged while the cluster has it, and a request over the budget loses only its prefix", () => {

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "bun:test";
 import { encodeUser } from "@nats-io/jwt";
 import { createAccount, createOperator, createUser } from "@nats-io/nkeys";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { readClaims } from "../../../src/access/jwt/claims.ts";
 import { isRefusal } from "../../../src/access/jwt/refusal.ts";
 import { operatorOf } from "../../../src/access/jwt/trust.ts";
@@ -136,10 +136,10 @@ describe("rejected because of damage", () => {
     }
   });
 
-  test("a JWT with one changed character", () => {
+  test("a JWT with one changed character", async () => {
     // The last character of a signature contains four unused bits.
     const place = fc.integer({ min: 0, max: bob.jwt.length - 2 });
-    fc.assert(
+    await fc.assert(
       fc.property(place, fc.constantFrom(..."AZaz09-_.+/= \n\0é"), (at, char) => {
         fc.pre(bob.jwt[at] !== char);
         expect(asUser(bob.jwt.slice(0, at) + char + bob.jwt.slice(at + 1))).not.toBe("granted");
@@ -165,8 +165,8 @@ describe("rejected because of damage", () => {
     }
   });
 
-  test("any other text", () => {
-    fc.assert(
+  test("any other text", async () => {
+    await fc.assert(
       fc.property(fc.string(), (text) => {
         expect(isRefusal(readClaims(text, "user"))).toBe(true);
         expect(trust.readUser(text)).toMatchObject({ code: "malformed" });
@@ -179,7 +179,7 @@ describe("claims with any content", () => {
   const HEAD = Buffer.from(JSON.stringify({ typ: "JWT", alg: "ed25519-nkey" })).toString("base64url");
   const bodyOf = (json: string): string => Buffer.from(json).toString("base64url");
 
-  test("of any type are accepted or rejected, and nothing throws", () => {
+  test("of any type are accepted or rejected, and nothing throws", async () => {
     const name = fc.constantFrom(
       "pub",
       "sub",
@@ -193,7 +193,7 @@ describe("claims with any content", () => {
     );
     const more = fc.constantFrom("imports", "exports", "mappings", "revocations", "authorization", "trace");
     const members = fc.dictionary(fc.oneof(name, more), fc.jsonValue());
-    fc.assert(
+    await fc.assert(
       fc.property(members, fc.constantFrom("user", "account", "operator"), (nats, type) => {
         const jwt = signed(operator, { sub: publicKey(home.keys), nats: { ...nats, type, version: 2 } });
         trust.account(jwt, NOW);

@@ -1,7 +1,7 @@
 // IP addresses and CIDR blocks.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseBlock } from "../../../src/access/jwt/cidr.ts";
 
 const isIn = (ip: string, block: string): boolean => parseBlock(block)!(ip);
@@ -15,9 +15,9 @@ test("an address is in a block if its prefix is that of the block", () => {
   expect([isIn("10.0.0.1", "0.0.0.0/0"), isIn("::1", "::/0")]).toEqual([true, true]);
 });
 
-test("no text makes a block throw, and a block contains its own address", () => {
+test("no text makes a block throw, and a block contains its own address", async () => {
   const text = fc.oneof(fc.ipV4(), fc.ipV6(), fc.stringMatching(/^[0-9a-f:.%]{1,20}$/));
-  fc.assert(
+  await fc.assert(
     fc.property(text, text, (network, ip) => {
       const contains = parseBlock(`${network}/${network.includes(":") ? 128 : 32}`);
       contains?.(ip);

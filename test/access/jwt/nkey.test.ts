@@ -10,7 +10,7 @@ import {
   createUser,
   type KeyPair,
 } from "@nats-io/nkeys";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   isPublicUserKey,
   isSeed,
@@ -72,7 +72,7 @@ describe("keys", () => {
     for (let at = 0; at < seed.length - 1; at++) expect(isSeed(otherAt(seed, at))).toBe(false);
   });
 
-  test("any other text is not a key", () => {
+  test("any other text is not a key", async () => {
     const key = createUser().getPublicKey();
     const nonsense = [
       "",
@@ -86,7 +86,7 @@ describe("keys", () => {
       "😀".repeat(28),
     ];
     for (const text of nonsense) expect([isPublicUserKey(text), isSeed(text)]).toEqual([false, false]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ maxLength: 60 }), (text) => {
         expect([isPublicUserKey(text), isSeed(text), verifyNonce(text, NONCE, text)]).toEqual([
           false,
@@ -192,10 +192,10 @@ describe("signatures", () => {
     }
   });
 
-  test("of any text are verified by the NATS library", () => {
+  test("of any text are verified by the NATS library", async () => {
     const pair = createUser();
     const seed = seedOf(pair);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ maxLength: 40 }), (nonce) => {
         const signature = signNonce(seed, nonce);
         expect(verifyNonce(pair.getPublicKey(), nonce, signature)).toBe(true);

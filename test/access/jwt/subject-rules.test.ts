@@ -1,7 +1,7 @@
 // Finds subjects that cover each other, without comparing every pair.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   coverIndex,
   covers,
@@ -29,8 +29,8 @@ test("a wildcard for one token does not cover all following tokens", () => {
 const isContained = (inner: string, outer: string): boolean =>
   covers(outer, inner.replace(/(?<=^|\.)>$/, "*"));
 
-test("an overlap is found if and only if one subject contains another", () => {
-  fc.assert(
+test("an overlap is found if and only if one subject contains another", async () => {
+  await fc.assert(
     fc.property(fc.array(PATTERN, { maxLength: 6 }), (subjects) => {
       const found = overlap(subjects);
       const exists = subjects.some((inner, i) =>

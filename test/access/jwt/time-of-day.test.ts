@@ -1,7 +1,7 @@
 // Allowed times of day, including days with a change of daylight saving time.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { isTimeZone, openUntil, parseTimeOfDay } from "../../../src/access/jwt/time-of-day.ts";
 
 const seconds = (text: string): number => Date.parse(text) / 1_000;
@@ -60,11 +60,11 @@ test("of several open ranges the one that ends last applies", () => {
   expect(openUntil(times, "UTC", seconds("2026-01-05T09:30:00Z"))).toBe(seconds("2026-01-05T12:00:00Z"));
 });
 
-test("at any time exactly one of a range and its complement is open", () => {
+test("at any time exactly one of a range and its complement is open", async () => {
   const time = fc
     .integer({ min: 0, max: 86_399 })
     .map((second) => new Date(second * 1_000).toISOString().slice(11, 19));
-  fc.assert(
+  await fc.assert(
     fc.property(time, time, fc.integer({ min: 0, max: 86_399 }), (from, to, second) => {
       fc.pre(from !== to);
       const now = seconds("2026-01-05T00:00:00Z") + second;

@@ -1,7 +1,7 @@
 // Simple subject matching with strings, token by token, as a reference for tests; and random subjects that
 // often match each other.
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** Tokens that are easily confused. */
 const TOKEN = fc.constantFrom("a", "b", "ab", "a*", "*a", ">>", "$X", "_R_");

@@ -1,7 +1,7 @@
 // Which messages and which interest a permission allows: leafnode.md §8.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Permission, SubjectFilter } from "../../../src/access/permissions/permission.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { naiveCollides, naiveCovers, naiveMatches, PATTERN, SUBJECT } from "./naive-subjects.ts";
@@ -36,8 +36,8 @@ const PERMISSION = fc.record({
 });
 
 describe("compared with a simple implementation", () => {
-  test("a message passes if it is allowed and not denied", () => {
-    fc.assert(
+  test("a message passes if it is allowed and not denied", async () => {
+    await fc.assert(
       fc.property(PERMISSION, SUBJECT, (permission, subject) => {
         const passes = asked(new SubjectFilter(permission), "allows", subject);
         expect(passes).toBe(naivelyPasses(permission, subject));
@@ -46,8 +46,8 @@ describe("compared with a simple implementation", () => {
     );
   });
 
-  test("interest is sent if a part of it is allowed and no single entry denies all of it", () => {
-    fc.assert(
+  test("interest is sent if a part of it is allowed and no single entry denies all of it", async () => {
+    await fc.assert(
       fc.property(PERMISSION, PATTERN, (permission, subject) => {
         const tells = asked(new SubjectFilter(permission), "allowsInterest", subject);
         expect(tells).toBe(naivelyAdvertises(permission, subject));
@@ -56,8 +56,8 @@ describe("compared with a simple implementation", () => {
     );
   });
 
-  test("a subscription needs one entry that allows all of it, and none that denies all of it", () => {
-    fc.assert(
+  test("a subscription needs one entry that allows all of it, and none that denies all of it", async () => {
+    await fc.assert(
       fc.property(PERMISSION, fc.oneof(PATTERN, SUBJECT), ({ allow, deny }, subject) => {
         const buf = bytesOf(subject);
         const allowed = allow === null || allow.some((entry) => naiveCovers(entry, subject));
@@ -68,8 +68,8 @@ describe("compared with a simple implementation", () => {
     );
   });
 
-  test("the interest for each message that may pass is sent", () => {
-    fc.assert(
+  test("the interest for each message that may pass is sent", async () => {
+    await fc.assert(
       fc.property(PERMISSION, PATTERN, SUBJECT, (permission, pattern, subject) => {
         const filter = new SubjectFilter(permission);
         if (!naiveMatches(pattern, subject) || !asked(filter, "allows", subject)) return;
@@ -79,8 +79,8 @@ describe("compared with a simple implementation", () => {
     );
   });
 
-  test("an open filter restricts nothing, and one that restricts something is not open", () => {
-    fc.assert(
+  test("an open filter restricts nothing, and one that restricts something is not open", async () => {
+    await fc.assert(
       fc.property(PERMISSION, SUBJECT, (permission, subject) => {
         const filter = new SubjectFilter(permission);
         if (filter.isOpen) expect(asked(filter, "allows", subject)).toBe(true);
@@ -90,9 +90,9 @@ describe("compared with a simple implementation", () => {
     );
   });
 
-  test("a deny list that is added later has the same effect as one from the beginning", () => {
+  test("a deny list that is added later has the same effect as one from the beginning", async () => {
     const more = fc.array(PATTERN, { maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(PERMISSION, more, fc.oneof(SUBJECT, PATTERN), ({ allow, deny }, added, subject) => {
         const later = new SubjectFilter({ allow, deny }).alsoDenying({ deny: added });
         const whole = new SubjectFilter({ allow, deny: [...deny, ...added] });

@@ -1,7 +1,7 @@
 // A list of patterns gives the same results as comparing each pattern, at any length.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SubjectList } from "../../../src/access/permissions/subject-list.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { naiveCollides, naiveCovers, naiveMatches, PATTERN, SUBJECT } from "./naive-subjects.ts";
@@ -19,8 +19,8 @@ for (const [length, name] of [
   [4, "a short list"],
   [40, "a long list"],
 ] as const) {
-  test(`${name} has a subject if one of its patterns matches it`, () => {
-    fc.assert(
+  test(`${name} has a subject if one of its patterns matches it`, async () => {
+    await fc.assert(
       fc.property(patterns(length), SUBJECT, (list, subject) => {
         const wanted = list.some((pattern) => naiveMatches(pattern, subject));
         expect(ask(new SubjectList(list), "has", subject)).toBe(wanted);
@@ -29,8 +29,8 @@ for (const [length, name] of [
     );
   });
 
-  test(`${name} covers a pattern if one of its own patterns covers it`, () => {
-    fc.assert(
+  test(`${name} covers a pattern if one of its own patterns covers it`, async () => {
+    await fc.assert(
       fc.property(patterns(length), wild, (list, pattern) => {
         const wanted = list.some((entry) => naiveCovers(entry, pattern));
         expect(ask(new SubjectList(list), "covers", pattern)).toBe(wanted);
@@ -39,8 +39,8 @@ for (const [length, name] of [
     );
   });
 
-  test(`${name} overlaps a pattern if a subject exists that both match`, () => {
-    fc.assert(
+  test(`${name} overlaps a pattern if a subject exists that both match`, async () => {
+    await fc.assert(
       fc.property(patterns(length), wild, (list, pattern) => {
         const wanted = list.some((entry) => naiveCollides(entry, pattern));
         expect(ask(new SubjectList(list), "overlaps", pattern)).toBe(wanted);
@@ -50,12 +50,12 @@ for (const [length, name] of [
   });
 }
 
-test("the results are the same as those of a check of each subject of a small alphabet", () => {
+test("the results are the same as those of a check of each subject of a small alphabet", async () => {
   const subjects = ["a", "b", "ab"].flatMap((a) => [
     a,
     ...["a", "b"].flatMap((b) => [`${a}.${b}`, `${a}.${b}.a`]),
   ]);
-  fc.assert(
+  await fc.assert(
     fc.property(patterns(12), (list) => {
       const compiled = new SubjectList(list);
       for (const subject of subjects) {

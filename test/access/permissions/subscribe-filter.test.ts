@@ -1,7 +1,7 @@
 // Subscribe permissions with queue groups: client-and-auth.md §2.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SubscribeFilter } from "../../../src/access/permissions/subscribe-filter.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { naiveCovers, naiveMatches, PATTERN, SUBJECT } from "./naive-subjects.ts";
@@ -34,8 +34,8 @@ function naively(
   return queue === "" || !hit(deny, true).some(([, group]) => names(group!, queue));
 }
 
-test("a subscription is allowed if and only if a simple implementation allows it", () => {
-  fc.assert(
+test("a subscription is allowed if and only if a simple implementation allows it", async () => {
+  await fc.assert(
     fc.property(
       RULE,
       fc.oneof(PATTERN, SUBJECT),
@@ -51,8 +51,8 @@ test("a subscription is allowed if and only if a simple implementation allows it
   );
 });
 
-test("a message denied to one queue group reaches others, and one denied to all reaches none", () => {
-  fc.assert(
+test("a message denied to one queue group reaches others, and one denied to all reaches none", async () => {
+  await fc.assert(
     fc.property(RULE, SUBJECT, fc.oneof(fc.constant(""), QUEUE), ({ deny }, subject, queue) => {
       const buf = bytesOf(subject);
       const group = queue === "" ? null : bytesOf(queue);

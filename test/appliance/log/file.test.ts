@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { openLogOutput } from "../../../src/appliance/log/output.ts";
 import { Log, type LogFields } from "../../../src/lib/log.ts";
 
@@ -48,8 +48,8 @@ describe("json", () => {
     expect(written("json", false, "closed").split("\n")[0]).toBe('{"level":"info","message":"closed"}');
   });
 
-  test("is read back unchanged with any text", () => {
-    fc.assert(
+  test("is read back unchanged with any text", async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: "binary" }), fc.string(), (message, peer) => {
         const lines = written("json", true, message, { peer }).split("\n");
         expect(lines).toHaveLength(3);

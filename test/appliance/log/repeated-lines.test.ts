@@ -1,7 +1,7 @@
 // Lines that repeat within a second are written once, followed by their count, in order.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { RepeatedLinesSink } from "../../../src/appliance/log/repeated-lines.ts";
 import type { Level, LogFields } from "../../../src/lib/log.ts";
 
@@ -65,9 +65,9 @@ test("debug and trace lines are never held back, and lines differ by level and f
   expect(lines.slice(-2)).toEqual(['2 info same {"account":"a"}', '2 info same {"account":"b"}']);
 });
 
-test("no line is lost or counted twice, their order is kept, and memory is limited", () => {
+test("no line is lost or counted twice, their order is kept, and memory is limited", async () => {
   const line = fc.record({ text: fc.nat(400).map(String), wait: fc.constantFrom(0, 0, 1, 300, 1_200) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(line, { maxLength: 1_500, size: "max" }), (written) => {
       const { sink, lines, timers } = makeSink();
       let at = 0;

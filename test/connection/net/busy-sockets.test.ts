@@ -46,7 +46,7 @@ async function client(port: number, heard: (chunk: Buffer) => void) {
   });
   socket.write('CONNECT {"verbose":false,"pedantic":false}\r\n');
   const write = async (bytes: Buffer): Promise<void> => {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const taken = socket.write(bytes, at, bytes.length - at);
       at += Math.max(0, taken);
       if (at < bytes.length)

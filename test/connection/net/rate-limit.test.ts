@@ -1,7 +1,7 @@
 // Never more than the maximum number of events in any second.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { RateLimit } from "../../../src/connection/net/rate-limit.ts";
 
 test("the rate limit resets after a second, and refusals are reported even if no connection follows", () => {
@@ -21,9 +21,9 @@ test("the rate limit resets after a second, and refusals are reported even if no
   expect(told).toEqual([3, 1]);
 });
 
-test("at most twice the limit is accepted in any second, and no connection below the limit is refused", () => {
+test("at most twice the limit is accepted in any second, and no connection below the limit is refused", async () => {
   const steps = fc.array(fc.integer({ min: 0, max: 400 }), { maxLength: 100 });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, fc.integer({ min: 1, max: 5 }), (gaps, max) => {
       const rate = new RateLimit(max);
       let now = 0;

@@ -1,7 +1,7 @@
 // A resumable link and its connections: a refused login, a thin link, and a peer that breaks the protocol.
 
 import { expect, spyOn, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ZstdEncoder } from "../../../src/wan/compression/zstd.ts";
 import {
   acknowledgeFrame,
@@ -255,9 +255,9 @@ const FRAME = fc.oneof(
     ),
 );
 
-test("whatever a peer sends, in whatever chunks, is read or ends the link", () => {
+test("whatever a peer sends, in whatever chunks, is read or ends the link", async () => {
   const endings = new Set<string>();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(FRAME, { maxLength: 12 }), fc.integer({ min: 1, max: 400 }), (frames, size) => {
       const { dialer, first } = connected();
       dialer.write(Buffer.from("kept"));
@@ -292,7 +292,7 @@ const FRAGMENT = fc
     ]),
   );
 
-test("no fragments or acknowledgements break an invariant, even between pauses and resumptions", () => {
+test("no fragments or acknowledgements break an invariant, even between pauses and resumptions", async () => {
   // Our Limits frame and each of our chunks have 12 bytes, so many of these positions are valid.
   const position = fc.constantFrom(0, 12, 12, 24, 24, 36, 48, 13, 2 ** 60);
   const ours = fc.constantFrom("write" as const, "pause" as const, "resume" as const);
@@ -315,7 +315,7 @@ test("no fragments or acknowledgements break an invariant, even between pauses a
     if (acceptor.received.length > 0) reached.add("delivered");
     if (events.length > 0) reached.add("ended");
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
   expect(reached).toEqual(new Set(["resumed", "refused", "delivered", "ended"]));
 });
 

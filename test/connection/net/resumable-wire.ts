@@ -146,7 +146,7 @@ export class End {
   /** Offers one chunk at a time, as a slow link does, and returns what was not taken. */
   write(bytes: Buffer): Buffer {
     const { transport } = this;
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const taken = transport.write(bytes, at, Math.min(transport.chunkBytes, bytes.length - at));
       if (taken <= 0) return bytes.subarray(at);
       at += taken;

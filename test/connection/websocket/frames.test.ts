@@ -143,7 +143,7 @@ test("a large compressed message is inflated in steps, between which the reader 
   const data = (chunk: Uint8Array) => void steps.push(Buffer.from(chunk));
   const events = { data, ping() {}, close() {}, messageBytesMax: () => 2 ** 26, mayContinue: () => false };
   const reader = new FrameReader(true, events);
-  for (let rest = masked(0xc2, compressed(plain)); rest.length > 0; ) {
+  for (let rest = masked(0xc2, compressed(plain)); rest.length > 0;) {
     const before = steps.length;
     expect(reader.feed(rest)).toBeNull();
     expect(Buffer.concat(steps.slice(before)).length).toBeLessThan(9_000_000);

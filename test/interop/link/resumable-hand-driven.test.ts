@@ -140,7 +140,7 @@ test("chunks that expand use no memory before they are read", async () => {
 /** Bytes of whole frames with chunks. */
 function chunksIn(frames: Buffer): number {
   let count = 0;
-  for (let at = 0; at < frames.length; ) {
+  for (let at = 0; at < frames.length;) {
     if (frames[at] === FrameType.Acknowledge) at += acknowledgeFrame(0).length;
     else {
       const bytes = 3 + frames.readUInt16BE(at + 1);

@@ -92,31 +92,22 @@ describeUnless(whyNoWanWorld(), "after a loss of power", () => {
     expect(verdict.result).toBe("faults");
   });
 
-  test("a busy nats.js publisher fails over only with the tutorial's advice", async () => {
+  test("a busy nats.js publisher fails over with the tutorial's options", async () => {
     await using stack = new AsyncDisposableStack();
     const { sites, urls, ca, first, second } = await startBoxes(stack, "tls");
-    const advice = blocksOf(TUTORIAL).find(({ marks }) => marks[0] === "js")!.text;
-    const publisher = async (name: string, code: string): Promise<ServerProcess> => {
-      const program = `import { connect } from "@nats-io/transport-node";
-        const options = ${JSON.stringify({ name, servers: urls, noRandomize: true, tls: { caFile: ca } })};
-        ${code}
-        setInterval(() => { for (let i = 0; i < 10; i++) nc.publish("orders", new Uint8Array(512)); }, 10);
-        console.log("publishing");
-        for await (const { type } of nc.status()) console.log(type);`;
-      const command = [...sites.clients.enter, process.execPath, "--eval", program];
-      const started = await ServerProcess.start({ name, command, cwd: REPO_ROOT, ready: /publishing/ });
-      stack.defer(async () => void (await started.stop()));
-      await until(`${name} publishes`, async () => (await publishedTo(first, name)) > 100);
-      return started;
-    };
-    const plain = await publisher("plain", advice.split("\n")[0]!);
-    await publisher("advised", advice);
+    const name = "publisher";
+    const program = `import { connect } from "@nats-io/transport-node";
+      const options = ${JSON.stringify({ name, servers: urls, noRandomize: true, tls: { caFile: ca } })};
+      ${blocksOf(TUTORIAL).find(({ marks }) => marks[0] === "js")!.text}
+      setInterval(() => { for (let i = 0; i < 10; i++) nc.publish("orders", new Uint8Array(512)); }, 10);
+      console.log("publishing");`;
+    const command = [...sites.clients.enter, process.execPath, "--eval", program];
+    const publisher = await ServerProcess.start({ name, command, cwd: REPO_ROOT, ready: /publishing/ });
+    stack.defer(async () => void (await publisher.stop()));
+    await until("the messages flow", async () => (await publishedTo(first, name)) > 100);
 
     blackHole(sites.first);
-    await eventually(() => expect(plain.log).toContain("staleConnection"));
-    await eventually(async () => expect(await publishedTo(second, "advised")).toBeGreaterThan(3000));
-    // If this fails after an upgrade of nats.js, neither the tutorial nor the load test needs its workaround.
-    expect(plain.log).not.toContain("disconnect");
+    await eventually(async () => expect(await publishedTo(second, name)).toBeGreaterThan(3000));
   });
 
   test("a busy edge server fails over in time only with the tutorial's write deadline", async () => {

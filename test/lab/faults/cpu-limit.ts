@@ -61,7 +61,7 @@ function ownGroup(): string {
 
 /** A process that is exiting cannot be moved, and keeps its group busy for a moment. */
 function removeGroup(group: string, home: string): void {
-  for (const until = performance.now() + REMOVAL_MILLIS; existsSync(group); ) {
+  for (const until = performance.now() + REMOVAL_MILLIS; existsSync(group);) {
     try {
       for (const pid of readFileSync(join(group, "cgroup.procs"), "utf8").match(/\d+/g) ?? [])
         writeFileSync(join(home, "cgroup.procs"), pid);

@@ -1,7 +1,7 @@
 // What `plan` says of counted rows when the rules of a region change.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SharedFilters, SubjectFilter } from "../../../src/access/permissions/permission.ts";
 import { trialLines } from "../../../src/cli/rule-trial.ts";
 import { buildRules, type RemoteSettings } from "../../../src/config/blocks/gateway-remotes.ts";
@@ -94,7 +94,7 @@ test("sent and dropped messages are one row that names the rule, and certain row
   expect(found.stopped).toMatchObject([{ pattern: "a", messages: 3, bytes: 30, rule }, { pattern: "b.*" }]);
 });
 
-test("no change of a counted subject is missed, and what is called certain is true", () => {
+test("no change of a counted subject is missed, and what is called certain is true", async () => {
   const token = fc.constantFrom("a", "b", "*");
   const pattern = fc
     .tuple(token, fc.array(token, { maxLength: 1 }), fc.constantFrom([], [">"]))
@@ -119,7 +119,7 @@ test("no change of a counted subject is missed, and what is called certain is tr
     if (row === undefined) expect(changed).toEqual([]);
     else if (row.unsure === undefined) expect(changed).toEqual(counted);
   };
-  fc.assert(fc.property(rules, rules, pattern, fc.boolean(), check), { numRuns: 500 });
+  await fc.assert(fc.property(rules, rules, pattern, fc.boolean(), check), { numRuns: 500 });
 }, 60_000);
 
 const COUNTED = { server_name: "east-1", enabled: true, seconds: 3_600, messages: 500_000 };

@@ -1,7 +1,7 @@
 // How subjects fold into patterns, and what the rows keep within their bounds.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Crossing } from "../../../src/access/border/traffic-meter.ts";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { SeededRandom } from "../../../src/lib/random.ts";
@@ -120,7 +120,7 @@ describe("the subjects of a peer", () => {
     ]);
   });
 
-  test("each is matched by a pattern, and none is counted twice or left out", () => {
+  test("each is matched by a pattern, and none is counted twice or left out", async () => {
     const token = fc.oneof(
       fc.nat(60).map(wordOf),
       fc.nat(9).map(String),
@@ -128,7 +128,7 @@ describe("the subjects of a peer", () => {
     );
     const subject = fc.array(token, { minLength: 1, maxLength: 14 }).map((tokens) => tokens.join("."));
     const server = new CountingServer();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(subject, { maxLength: 200, size: "max" }), (subjects) => {
         server.advance(80_000);
         for (const [at, each] of subjects.entries()) {

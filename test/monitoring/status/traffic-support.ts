@@ -39,7 +39,7 @@ export class CountingServer extends TestServer {
 
   /** Lets time pass for the counts alone, with a call of the timer after each step. */
   advance(millis: number, stepMillis = 5_000): void {
-    for (const until = this.now + millis; this.now < until; ) {
+    for (const until = this.now + millis; this.now < until;) {
       this.now += stepMillis;
       runAtOnce(this.advancing());
     }

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { InterestStore } from "../../../src/interest/store.ts";
 import { NameTable } from "../../../src/lib/intern.ts";
 import { commandLine } from "../../../src/protocol/gateway-writer.ts";
@@ -31,8 +31,8 @@ function seen(shapes: CommandTemplates, line: string): string | null {
     : `${command} ${names.text(batchReader.lookUp((...name) => names.internBytes(...name, 0)))}`;
 }
 
-test("a command with a known format is recognised for every other account, in any order", () => {
-  fc.assert(
+test("a command with a known format is recognised for every other account, in any order", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.tuple(fc.constantFrom(2, 3), fc.string({ minLength: 1 }))), (lines) => {
       const commands = taught();
       for (const [command, name] of lines as [2 | 3, string][]) {

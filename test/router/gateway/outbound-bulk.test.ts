@@ -1,7 +1,7 @@
 // Interest lines that WebAssembly processes in batches, compared with the same lines on the slow path.
 
 import { expect, spyOn, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { changesOf } from "../../../src/connection/gateway/mode-history.ts";
 import { complete, start, TestServer } from "../../support/test-server.ts";
 
@@ -69,8 +69,8 @@ function knownOf(said: readonly string[], interestOnly: boolean, isTraced: boole
   return { recent, accounts };
 }
 
-test("interest lines give the same result in a batch as one at a time", () => {
-  fc.assert(
+test("interest lines give the same result in a batch as one at a time", async () => {
+  await fc.assert(
     fc.property(speech, fc.boolean(), (said, interestOnly) => {
       expect(knownOf(said, interestOnly, false)).toEqual(knownOf(said, interestOnly, true));
     }),

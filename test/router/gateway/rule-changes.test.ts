@@ -2,7 +2,7 @@
 // connection would give them, and nothing that is denied leaves any more.
 
 import { describe, expect, spyOn, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type GatewayRuleOptions, SubjectRules } from "../../../src/access/border/rules.ts";
 import { DEFAULT_BUDGET, UNTRUSTED_BUDGET } from "../../../src/access/budgets/region-budget.ts";
 import type { GatewayOptions } from "../../../src/connection/gateway/options.ts";
@@ -78,7 +78,7 @@ const anySteps = fc.array(
 );
 
 describe("after any changes of subscriptions and rules", () => {
-  test("a region knows the same interest as it would after reconnecting, even if it reads slowly", () => {
+  test("a region knows the same interest as it would after reconnecting, even if it reads slowly", async () => {
     const property = fc.property(anyLists, anySteps, (first, steps) => {
       const server = serverWith(first);
       const [client, region] = [server.client(), server.inbound("B")];
@@ -106,10 +106,10 @@ describe("after any changes of subscriptions and rules", () => {
       const left = [...follow(has, region.received())].filter((each) => !each.startsWith("_"));
       expect([left, region.ended]).toEqual([[], null]);
     });
-    fc.assert(property, { numRuns: 80 });
+    await fc.assert(property, { numRuns: 80 });
   });
 
-  test("a leaf node knows the same interest as if the region had reconnected, and no budget leaks", () => {
+  test("a leaf node knows the same interest as if the region had reconnected, and no budget leaks", async () => {
     const property = fc.property(anyLists, anySteps, (first, steps) => {
       const server = serverWith(first);
       const [spoke, region] = [server.spoke("edge"), wanting(server)];
@@ -133,11 +133,11 @@ describe("after any changes of subscriptions and rules", () => {
       expect([interestCount, memory.interest.usual.bytes, memory.withheld.bytes]).toEqual([0, 0, 0]);
       expect(region.ended).toBeNull();
     });
-    fc.assert(property, { numRuns: 80 });
+    await fc.assert(property, { numRuns: 80 });
   });
 });
 
-test("interest in a subject that stays allowed has no gap, in either direction", () => {
+test("interest in a subject that stays allowed has no gap, in either direction", async () => {
   const passes = ({ allow, deny = [], accounts }: Lists, subject: string): boolean =>
     accounts?.includes("$G") !== false &&
     (allow ?? [">"]).some((each) => matches(each, subject)) &&
@@ -159,7 +159,7 @@ test("interest in a subject that stays allowed has no gap, in either direction",
       }
     }
   });
-  fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: 40 });
 });
 
 test("a subject within a wide pattern stays advertised if its own subscription ends during a reload", () => {

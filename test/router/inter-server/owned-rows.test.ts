@@ -1,7 +1,7 @@
 // The rows of one peer and the interest store agree, whatever is added and removed.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { InterestKind } from "../../../src/connection/session/kind.ts";
 import { OwnedRows } from "../../../src/router/inter-server/owned-rows.ts";
 import { bytes } from "../../support/bytes.ts";
@@ -18,10 +18,10 @@ function rig() {
   return { core, account, keyOf, rows: new OwnedRows(core) };
 }
 
-test("after any additions and removals, the list has exactly the rows that are left in the store", () => {
+test("after any additions and removals, the list has exactly the rows that are left in the store", async () => {
   const { core, keyOf, rows } = rig();
   const steps = fc.array(fc.tuple(fc.boolean(), fc.nat({ max: 59 })), { maxLength: 200, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (changes) => {
       const wanted = new Set<number>();
       for (const [isAdded, n] of changes) {

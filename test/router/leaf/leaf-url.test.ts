@@ -1,7 +1,7 @@
 // Hub URLs in the formats that people and hubs use: leafnode.md §15, §17.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { parseLeafUrl } from "../../../src/router/leaf/leaf-url.ts";
 import { processorMillis } from "../../support/processor-time.ts";
 
@@ -81,9 +81,9 @@ describe("user and password", () => {
     expect(login("nats://u:%C3@h")).toEqual(["u", "%C3"]);
   });
 
-  test("are the same after encoding and parsing", () => {
+  test("are the same after encoding and parsing", async () => {
     const text = fc.string({ unit: "grapheme", minLength: 1, maxLength: 20 });
-    fc.assert(
+    await fc.assert(
       fc.property(text, text, (user, password) => {
         const url = `nats://${encodeURIComponent(user)}:${encodeURIComponent(password)}@h:1`;
         expect(login(url)).toEqual([user, password]);
@@ -128,7 +128,7 @@ describe("an invalid hub URL", () => {
     for (const text of nonsense) expect([text, read(text)]).toEqual([text, null]);
   });
 
-  test("never throws, whatever the text, and an accepted one can be dialed", () => {
+  test("never throws, whatever the text, and an accepted one can be dialed", async () => {
     const chunk = fc.constantFrom(
       "nats",
       "wss",
@@ -150,7 +150,7 @@ describe("an invalid hub URL", () => {
       fc.string(),
       fc.array(chunk, { maxLength: 12 }).map((chunks) => chunks.join("")),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(text, (any) => {
         for (const url of [parseLeafUrl(any), parseLeafUrl(`nats://${any}`)]) {
           if (url === null) continue;

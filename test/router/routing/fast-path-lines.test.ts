@@ -2,7 +2,7 @@
 // expected results, and may leave any of them to the parser.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { FAULTS, type FaultName } from "../../../src/protocol/fault.ts";
 import { bytes, everyCut, joined } from "../../support/bytes.ts";
@@ -114,12 +114,12 @@ describe.each(PROTOCOLS)("%s", (protocol) => {
     }
   });
 
-  test("lines of all forms may be in one batch, and the fast path takes most of them", () => {
+  test("lines of all forms may be in one batch, and the fast path takes most of them", async () => {
     const scene = new Scene(protocol).fillCache();
     // A route names the origin in the prefix of a line, which is the same for a whole run.
     const usual = vectors.filter((one) => isMessage(one) && isUsual(one) && !one.text.startsWith("LMSG E"));
     const textOf = (lines: readonly Vector[]): string => lines.map(({ text }) => text).join("");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.constantFrom(...usual), { minLength: 200, maxLength: 300 }), (lines) => {
         const before = scene.taken;
         expect(scene.send(textOf(lines)).heard).toBe(lines.map(delivered).join(""));
@@ -154,12 +154,12 @@ describe.each(PROTOCOLS)("%s", (protocol) => {
     expect(fast.hasLookedAhead).toBe(true);
   });
 
-  test("corrupted lines have the same effect with and without the fast path", () => {
+  test("corrupted lines have the same effect with and without the fast path", async () => {
     const fast = new Scene(protocol).fillCache();
     const before = fast.taken;
     const slow = new Scene(protocol, false);
     const byte = fc.oneof(fc.constantFrom(...bytes("HPUBRLMSGAC+-|0129 \t\r\n\0")), fc.nat(255));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...vectors.filter(isUsual)),
         fc.array(fc.tuple(fc.nat(60), byte), { minLength: 1, maxLength: 2 }),

@@ -1,7 +1,7 @@
 // Whatever local subject an importer chooses, an import stays within the subject that it was granted.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytesOf, textOf } from "../../../src/lib/bytes.ts";
 import { ServiceImport, StreamImport } from "../../../src/router/routing/imports/imports.ts";
 
@@ -36,7 +36,7 @@ function isWithin(subject: string, pattern: string): boolean {
   );
 }
 
-test("no import reaches a subject of the exporter outside the imported one", () => {
+test("no import reaches a subject of the exporter outside the imported one", async () => {
   const property = fc.property(PATTERN, PATTERN, fc.constantFrom("secret", "*"), (subject, to, filler) => {
     const names = { account: "A", subject, to };
     const service = new ServiceImport(1, 2, {
@@ -55,5 +55,5 @@ test("no import reaches a subject of the exporter outside the imported one", () 
       if (reached !== null) expect(isWithin(textOf(reached), subject)).toBe(true);
     }
   });
-  fc.assert(property, { numRuns: 2_000, examples: [["a.*", "secret.>", "secret"]] });
+  await fc.assert(property, { numRuns: 2_000, examples: [["a.*", "secret.>", "secret"]] });
 });

@@ -1,7 +1,7 @@
 // Stream imports with random imports and subscriptions, checked against their general rules.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytesOf, textOf } from "../../../src/lib/bytes.ts";
 import { matches } from "../../../src/protocol/subject/match.ts";
 import { StreamImport } from "../../../src/router/routing/imports/imports.ts";
@@ -32,8 +32,8 @@ const isMatch = (pattern: Uint8Array, literal: Uint8Array): boolean =>
 describe.each(IMPORTS)("$subject as $to", (options) => {
   const made = new StreamImport(1, options);
 
-  test("the shadow subscription matches exactly what the subscription matches in its local form", () => {
-    fc.assert(
+  test("the shadow subscription matches exactly what the subscription matches in its local form", async () => {
+    await fc.assert(
       fc.property(PATTERN, LITERAL, (pattern, literal) => {
         const [wanted, said] = [bytesOf(pattern), bytesOf(literal)];
         if (!isMatch(made.subject, said)) return;
@@ -49,8 +49,8 @@ describe.each(IMPORTS)("$subject as $to", (options) => {
     );
   });
 
-  test("a shadow subscription matches only imported subjects", () => {
-    fc.assert(
+  test("a shadow subscription matches only imported subjects", async () => {
+    await fc.assert(
       fc.property(PATTERN, LITERAL, (pattern, literal) => {
         const [wanted, said] = [bytesOf(pattern), bytesOf(literal)];
         const shadow = made.importedPattern(wanted, 0, wanted.length);
@@ -61,9 +61,9 @@ describe.each(IMPORTS)("$subject as $to", (options) => {
   });
 });
 
-test("after random subscribes and unsubscribes, the exporting account has the right interest", () => {
+test("after random subscribes and unsubscribes, the exporting account has the right interest", async () => {
   const SUBJECTS = ["im.st.x", "im.>", "im.st.*", ">", "other"];
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.tuple(fc.nat(3), fc.constantFrom(...SUBJECTS), fc.constantFrom("", " q"), fc.boolean()), {
         maxLength: 40,

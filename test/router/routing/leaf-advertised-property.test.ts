@@ -2,7 +2,7 @@
 // peer received must match a simple calculation from all subscriptions. gateway.md §7.10.
 
 import { test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { ClientSession } from "../../../src/router/client/session.ts";
 import type { GatewayInbound } from "../../../src/router/gateway/inbound.ts";
 import type { GatewayOutbound } from "../../../src/router/gateway/outbound.ts";
@@ -388,8 +388,8 @@ const STEPS: [number, fc.Arbitrary<Step>][] = [
 ];
 const step = fc.oneof(...STEPS.map(([chance, arbitrary]) => ({ weight: chance, arbitrary })));
 
-test("each peer has received the expected interest after any sequence of steps", () => {
-  fc.assert(
+test("each peer has received the expected interest after any sequence of steps", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 120, size: "max" }), (list) => {
       const world = new World();
       for (const each of list) each(world);

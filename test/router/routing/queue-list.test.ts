@@ -1,7 +1,7 @@
 // Search for a queue group's name in the groups of a message line.
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Frame } from "../../../src/protocol/frame.ts";
 import { isListed, longListOf } from "../../../src/router/routing/receivers/queue-list.ts";
 import { bytes } from "../../support/bytes.ts";
@@ -38,9 +38,9 @@ test("tabs and several blanks separate names too", () => {
   ]);
 });
 
-test("the result is the same as after splitting the list into words", () => {
+test("the result is the same as after splitting the list into words", async () => {
   const name = fc.stringMatching(/^[ab]{1,4}$/);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(name, { maxLength: 5 }), name, (list, wanted) => {
       expect(listed(list.join(" "), wanted)).toBe(list.includes(wanted));
     }),

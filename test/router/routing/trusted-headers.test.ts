@@ -2,7 +2,7 @@
 // after the fast path has cached the message's subject.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { Count } from "../../../src/lib/counters.ts";
 import { hash6 } from "../../../src/lib/digest.ts";
@@ -233,7 +233,7 @@ test("the system account may name any caller, but only one", () => {
   expect(blocksAt(spoke)).toEqual([block(FORGED)]);
 });
 
-test("no block leaves for a leaf node with an ambiguous name, whatever Isthmus adds to it", () => {
+test("no block leaves for a leaf node with an ambiguous name, whatever Isthmus adds to it", async () => {
   const escaped = `${CALLER}: {"name":"\\u004e${CALLER.slice(1)}"}`;
   const lines = [FORGED, escaped, `${TRACE}: told`, `${ORIGIN}: ACC2`, "Nats-Trace-Hop: 1", "a: b", " c"];
   const pieces = [...lines, CALLER, TRACE, TRACE.toLowerCase(), "\r", "\n", "\r\n", "x"];
@@ -244,7 +244,7 @@ test("no block leaves for a leaf node with an ambiguous name, whatever Isthmus a
     fc.constantFrom("\r\n\r\n", "\r\n\r\n", "\r\n", ""),
   );
   const { leaving } = pathOf("a route", "a spoke");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom("", "inbox", "_R_.a.b", DELIVERY), headers, (reply, parts) => {
       expectUnambiguous(leaving(reply, parts.join("")) ?? "");
     }),

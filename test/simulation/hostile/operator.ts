@@ -3,7 +3,8 @@
 
 import { createHash } from "node:crypto";
 import { Prefix } from "@nats-io/nkeys";
-import { Codec } from "@nats-io/nkeys/lib/codec.js";
+// The package exports no way to make a seed from given bytes.
+import { Codec } from "../../../node_modules/@nats-io/nkeys/lib/codec.js";
 import { publicKeyOf, signNonce } from "../../../src/access/jwt/nkey.ts";
 import type { Draw } from "../../lab/draw.ts";
 import {

@@ -57,7 +57,7 @@ function numberOf(text: string): number {
 }
 
 async function* resultsOf(first: number, count: number): AsyncGenerator<[number, SeedResult]> {
-  for (let seed = first; seed < first + count; ) {
+  for (let seed = first; seed < first + count;) {
     const end = Math.min(first + count, seed + BATCH_COUNT);
     const command = [process.execPath, join(import.meta.dir, "worker.ts"), `${seed}`, `${end - seed}`];
     const worker = Bun.spawn(command, { env: { ...process.env, ...UNIT_JIT } });

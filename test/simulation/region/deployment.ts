@@ -93,7 +93,7 @@ export class RegionDeployment extends Deployment {
   /** Lets the processes of east pause for half of this time. */
   keepBusy(millis: Millis): void {
     for (const server of this.east) {
-      for (let at = this.below(PAUSE_MILLIS_MAX); at < millis - PAUSE_MILLIS_MAX; ) {
+      for (let at = this.below(PAUSE_MILLIS_MAX); at < millis - PAUSE_MILLIS_MAX;) {
         const pause = this.below(PAUSE_MILLIS_MAX);
         this.clock.after(at, () => this.pause(server, pause));
         at += pause + 10 + this.below(PAUSE_MILLIS_MAX);

@@ -63,7 +63,7 @@ export class TunnelDeployment extends World {
       this.#tick(TICK_MILLIS);
     }
     const isDone = () => ledger.owed === undefined && servers.every(({ outbound }) => outbound !== null);
-    for (const end = clock.now() + DRAIN_MILLIS; !isDone() && clock.now() < end; )
+    for (const end = clock.now() + DRAIN_MILLIS; !isDone() && clock.now() < end;)
       this.#tick(10 * TICK_MILLIS);
     this.pass(AFTER_MILLIS);
     const dropped = this.#losses.values().reduce((sum, losses) => sum + losses.byCause().max_pending, 0);

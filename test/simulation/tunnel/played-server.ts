@@ -58,7 +58,7 @@ export class PlayedServer {
   publish(bytes: number): void {
     const { outbound, world } = this;
     if (outbound === null) return;
-    for (this.#dueBytes += bytes; this.#dueBytes > 0; ) {
+    for (this.#dueBytes += bytes; this.#dueBytes > 0;) {
       const message = bytesOf(this.ledger.published(this.#workload.next(), outbound));
       outbound.unsent.push({ bytes: message, since: world.clock.now() });
       this.#dueBytes -= message.length;

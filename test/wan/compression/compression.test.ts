@@ -3,7 +3,7 @@
 
 import { expect, test } from "bun:test";
 import { constants, createZstdCompress } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { EncoderPool } from "../../../src/wan/compression/compression.ts";
 import { Decompression } from "../../../src/wan/compression/decompression.ts";
 import { PLAIN_BYTES_MAX, ZstdEncoder } from "../../../src/wan/compression/zstd.ts";
@@ -31,7 +31,7 @@ test.each([1, 50])("single messages of %d accounts become several times smaller"
   expect(sent / plain).toBeLessThan(0.4);
 });
 
-test("lines arrive unchanged, however they are split, and whatever the levels and contexts", () => {
+test("lines arrive unchanged, however they are split, and whatever the levels and contexts", async () => {
   const line = fc.oneof(
     fc.constantFrom("PING\r\n", "A- A\r\n", "RS+ B some.subject.of.some.length\r\n"),
     fc
@@ -39,7 +39,7 @@ test("lines arrive unchanged, however they are split, and whatever the levels an
       .map(([account, count, caller]) => message(account, "$JSC.R.a", "RS+ A b\r\n".repeat(count), caller)),
   );
   const write = fc.tuple(fc.array(line), fc.integer({ min: 20, max: 2_000 }), fc.constantFrom(0, 1, 3));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(write), fc.integer({ min: 1, max: 4 }), (writes, contextsMax) => {
       const chunks = new Chunks(contextsMax);
       for (const [lines, offeredBytes, level] of writes)

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Arena } from "../../../src/lib/arena.ts";
 import { LARGE_BLOCK_BYTES } from "../../../src/lib/limits.ts";
 import { DirtyList, Egress } from "../../../src/wan/queueing/egress.ts";
@@ -36,10 +36,10 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   fc.record({ take: fc.oneof(size, fc.integer({ min: 1, max: 1e6 })) }),
 );
 
-test("bytes leave in order however few the transport accepts at a time, and an observer sees them", () => {
+test("bytes leave in order however few the transport accepts at a time, and an observer sees them", async () => {
   const arena = new Arena(POOL_BYTES);
   const before = countBlocks(arena);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       const { egress } = fresh(1e9, arena);
       const put: Uint8Array[] = [];
@@ -75,10 +75,10 @@ test("bytes leave in order however few the transport accepts at a time, and an o
   );
 });
 
-test("closing a connection releases all of its blocks, whatever was written before", () => {
+test("closing a connection releases all of its blocks, whatever was written before", async () => {
   const arena = new Arena(POOL_BYTES);
   const before = countBlocks(arena);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(size, { maxLength: 12 }), fc.nat(400_000), (sizes, take) => {
       const { egress } = fresh(1e9, arena);
       for (const length of sizes) egress.bytes(new Uint8Array(length));

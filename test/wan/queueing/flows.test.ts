@@ -2,7 +2,7 @@
 // the forms that nats-server 2.15 sends; test/interop/tunnel has the same with real servers.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   DEFAULT_TRAFFIC_CLASS,
   type LinkOptions,
@@ -178,7 +178,7 @@ describe("one publisher's messages keep their order", () => {
     [["SYS", "$NRG.AE.S-R3F-a $NRG.R.a"]],
   ];
 
-  test("whatever the sizes, the pace and the reloads; and the peer never holds more than its limit", () => {
+  test("whatever the sizes, the pace and the reloads; and the peer never holds more than its limit", async () => {
     const size = fc.oneof(fc.nat(200), fc.nat(150 * KB));
     const message = fc.record({ publisher: fc.nat(PUBLISHERS.length - 1), form: fc.nat(), size });
     const step = fc.oneof(message, message, fc.nat(100 * KB), fc.constant("reload" as const));
@@ -202,7 +202,7 @@ describe("one publisher's messages keep their order", () => {
       expect([queue.bytes, queue.unsentMessages, queue.core.backlogBound.usedBytes]).toEqual([0, 0, 0]);
       expect(link.mostUnfinishedBytes).toBeLessThanOrEqual(400 * KB);
     });
-    fc.assert(property, { numRuns: 100 });
+    await fc.assert(property, { numRuns: 100 });
   });
 });
 
@@ -645,7 +645,7 @@ describe("bad input", () => {
     const link = slowLink();
     send(link, ["SIX", "bulk"], range(4_000));
     const waiting = (): number => link.queue.accounts.get("TWO")?.bytes ?? 0;
-    for (let id = 100_000; link.egress.sentBytes < 3 * MB; ) {
+    for (let id = 100_000; link.egress.sentBytes < 3 * MB;) {
       while (waiting() < 50 * KB) send(link, CALL_WITHOUT_REPLY, [id++]);
       send(link, EVENT, [-1], 0);
       link.takeBytes(4 * KB);

@@ -2,7 +2,7 @@
 // its own, and each account a share. Every publisher's messages stay in order.
 
 import { describe, expect, mock, spyOn, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Session } from "../../../src/connection/session/session.ts";
 import { Count } from "../../../src/lib/counters.ts";
 import { problemsOf } from "../../../src/monitoring/status/problems/problems.ts";
@@ -600,7 +600,7 @@ describe("at max_backlog", () => {
   });
 });
 
-test("any sequence of bursts, reconnects, reloads and partial writes keeps each publisher's order", () => {
+test("any sequence of bursts, reconnects, reloads and partial writes keeps each publisher's order", async () => {
   const step = fc.oneof(
     { weight: 6, arbitrary: fc.record({ publisher: fc.nat(3), count: fc.constantFrom(1, 2, 30, 300) }) },
     { weight: 2, arbitrary: fc.record({ reconnect: fc.nat(3), isCloseSeen: fc.boolean() }) },
@@ -628,5 +628,5 @@ test("any sequence of bursts, reconnects, reloads and partial writes keeps each 
     }
     box.drainInOrder();
   });
-  fc.assert(property, { numRuns: 60 });
+  await fc.assert(property, { numRuns: 60 });
 });

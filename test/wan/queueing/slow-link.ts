@@ -97,7 +97,7 @@ export class Link {
 
   /** Lets the transport take about this many bytes. */
   takeBytes(count: number): void {
-    for (const end = this.egress.sentBytes + count; this.egress.sentBytes < end && this.take(100_000); );
+    for (const end = this.egress.sentBytes + count; this.egress.sentBytes < end && this.take(100_000););
   }
 
   /** The ids of the messages that have arrived, without that of blocked(). */
@@ -125,7 +125,7 @@ interface Came {
 export function cameOf(stream: string): { messages: Came[]; lines: string[] } {
   const messages: Came[] = [];
   const lines: string[] = [];
-  for (let at = 0; at < stream.length; ) {
+  for (let at = 0; at < stream.length;) {
     const end = stream.indexOf("\r\n", at);
     expect(end).toBeGreaterThan(0);
     const line = stream.slice(at, end);

@@ -2,7 +2,7 @@
 // still waiting.
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Count } from "../../../src/lib/counters.ts";
 import type { Encoder } from "../../../src/lib/encoder.ts";
 import { OFFERED_BYTES_MAX } from "../../../src/wan/queueing/egress.ts";
@@ -32,7 +32,7 @@ const FRAMES: Encoder = {
 
 function decoded(wire: Uint8Array): Uint8Array {
   const chunks: Uint8Array[] = [];
-  for (let at = 0; at < wire.length; ) {
+  for (let at = 0; at < wire.length;) {
     const from = at + HEAD_BYTES;
     at = from + new DataView(wire.buffer, wire.byteOffset).getUint32(at);
     chunks.push(wire.subarray(from, at));
@@ -63,10 +63,7 @@ const TRAFFIC_CLASSES: LinkOptions = {
 };
 
 type Step =
-  | { account: string; subject: string; size: number }
-  | { line: number }
-  | { take: number }
-  | { wait: number };
+  { account: string; subject: string; size: number } | { line: number } | { take: number } | { wait: number };
 
 const step: fc.Arbitrary<Step> = fc.oneof(
   {
@@ -90,7 +87,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 );
 
 for (const how of ["with TLS", "without TLS", "encoded", "in fragments"] as const) {
-  test(`${how}: messages stay whole and in order, and each is sent, dropped or waiting`, () => {
+  test(`${how}: messages stay whole and in order, and each is sent, dropped or waiting`, async () => {
     const property = fc.property(fc.array(step, { maxLength: 80 }), fc.boolean(), (steps, isLost) => {
       const link = new Link(TRAFFIC_CLASSES, 400_000);
       const before = countBlocks(link.arena);
@@ -130,7 +127,7 @@ for (const how of ["with TLS", "without TLS", "encoded", "in fragments"] as cons
       { take: 28 },
       { account: "SIX", subject: "logs.a", size: 0 },
     ];
-    fc.assert(property, { numRuns: 300, examples: [[reordered, false]] });
+    await fc.assert(property, { numRuns: 300, examples: [[reordered, false]] });
   });
 }
 

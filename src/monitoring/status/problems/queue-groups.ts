@@ -95,7 +95,7 @@ function queueGroupsOf(core: Core, session: HubSession): Interest[] {
 
 function* interestOf({ store }: Core, { account }: HubSession, sort: "plain" | "queue"): Generator<Interest> {
   using cursor = store.cursor(account);
-  for (let left = SEARCHED_GROUPS_MAX; left > 0 && !cursor.isDone; ) {
+  for (let left = SEARCHED_GROUPS_MAX; left > 0 && !cursor.isDone;) {
     const node = cursor.next();
     for (let group = store.nodeFirstGroup(node); group !== 0 && left-- > 0; group = store.nextGroup(group)) {
       const [queue, holder] = [store.groupQueue(group), store.groupClass(group)];

@@ -352,7 +352,7 @@ export class Deliverer {
     if (this.#listed.length < names.length) this.#listed = new Uint8Array(names.length);
     const listed = this.#listed;
     let to = 0;
-    for (let from = 0; from < names.length; ) {
+    for (let from = 0; from < names.length;) {
       let end = from;
       while (end < names.length && names[end] !== SP) end++;
       if (isListed(frame, names, from, end, long)) {

@@ -73,7 +73,7 @@ export class HeaderCopy {
   #copyOthers(buf: Uint8Array, from: number, to: number, target: Uint8Array, start: number): number {
     let at = start;
     let kept = from;
-    for (let line = from; line < to; ) {
+    for (let line = from; line < to;) {
       const next = lineEnd(buf, line, to);
       if (this.#hasName(buf, line) || (line === kept && line > from && isBlank(buf[line]))) {
         at = copyBytes(buf, kept, line, target, at);

@@ -56,7 +56,7 @@ export class ClashWatch {
   #nextPart(): ReportedClash[] {
     const part: ReportedClash[] = [];
     this.#unreported ??= this.#remembered();
-    for (let bytes = 0; bytes < REPORT_BYTES && this.#unreported !== null; ) {
+    for (let bytes = 0; bytes < REPORT_BYTES && this.#unreported !== null;) {
       const { done, value } = this.#unreported.next();
       if (done === true) this.#unreported = null;
       else bytes += JSON.stringify(part[part.push(value) - 1]).length;

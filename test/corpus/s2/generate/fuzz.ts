@@ -48,7 +48,7 @@ function theirsToUs(plain: Uint8Array): string {
   const stream = run(args, plain);
   const parts: Uint8Array[] = [];
   const decoder = new S2Decoder(S2_BLOCK_BYTES_MAX);
-  for (let at = 0; at < stream.length; ) {
+  for (let at = 0; at < stream.length;) {
     const size = 1 + (next() % (1 << pick([3, 10, 14, 19])));
     const reason = decoder.feed(stream.subarray(at, at + size), (part) => parts.push(part.slice()));
     if (reason !== null) throw new Error(`${args.join(" ")}: ${reason}`);
@@ -61,7 +61,7 @@ function theirsToUs(plain: Uint8Array): string {
 function oursToThem(plain: Uint8Array): string {
   const encoder = new S2Encoder(pick(OUR_LEVELS));
   const parts: Uint8Array[] = [];
-  for (let at = 0; at < plain.length; ) {
+  for (let at = 0; at < plain.length;) {
     encoder.level = pick(OUR_LEVELS);
     const size = 1 + (next() % (1 << pick([8, 12, 16, 21])));
     const end = Math.min(at + size, plain.length);

@@ -4,13 +4,7 @@ import type { RegionProblem } from "../../../../src/monitoring/api/shapes/status
 import type { Cause, Excuse } from "./faults.ts";
 
 export type Verdict =
-  | "right"
-  | "misleading"
-  | "missed"
-  | "false alarm"
-  | "no loss"
-  | "unknowable"
-  | "not run";
+  "right" | "misleading" | "missed" | "false alarm" | "no loss" | "unknowable" | "not run";
 
 export function isWrong(verdict: Verdict): boolean {
   return verdict !== "right" && verdict !== "no loss" && verdict !== "unknowable";

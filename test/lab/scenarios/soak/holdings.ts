@@ -48,7 +48,7 @@ export class Holdings {
 
   /** The first call finds out where the servers are. Returns a sentence for all that has not returned. */
   async check(): Promise<string[]> {
-    for (const end = performance.now() + RETURN_MILLIS; ; ) {
+    for (const end = performance.now() + RETURN_MILLIS; ;) {
       const grown = (await this.#atRest()).flatMap(([role, now]) => {
         const first = this.byRole[role]?.[0] ?? now;
         this.byRole[role] = [first, now];

@@ -61,7 +61,7 @@ export async function soak(options: SoakOptions, print: (line: string) => void):
   for (const [, flow] of traffic.flows) flow.take();
   await look();
   const [begunAt, secondsBefore] = [performance.now(), traffic.seconds];
-  for (let isOver = false; !isOver; ) {
+  for (let isOver = false; !isOver;) {
     const { planned, next } = planOf(seed, only);
     const [round, story] = await runRound(topology, traffic, planned);
     run.rounds.push({ ...round, seed });

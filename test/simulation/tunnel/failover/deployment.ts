@@ -120,7 +120,7 @@ export class FailoverDeployment extends Regions {
 
   #drain(): void {
     const isDone = () => this.session.egress.pendingBytes === 0 && this.session.disconnectedAt === Infinity;
-    for (const end = this.clock.now() + DRAIN_MILLIS; !isDone() && this.clock.now() < end; ) this.pass(500);
+    for (const end = this.clock.now() + DRAIN_MILLIS; !isDone() && this.clock.now() < end;) this.pass(500);
     this.pass(4_000);
   }
 
