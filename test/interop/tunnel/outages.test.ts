@@ -41,7 +41,8 @@ describeUnless(whyNoWanWorld() ?? whyNoTunnels(), "no message is lost and no gat
         expect(await connectionIds(cluster.servers())).toEqual(ids);
         for (const log of logs) {
           expect(log()).toMatch(/Connection to gateway "\w+" resumed/);
-          expect(log()).not.toContain("TLS gateway handshake error");
+          // Abandoned dials are no errors. A handshake that was under way when the fault began does time out.
+          expect(log()).not.toMatch(/TLS gateway handshake error: (?!i\/o timeout)/);
         }
       } finally {
         await wan.close();
