@@ -68,9 +68,10 @@ const loadsBothCores = matching(
   "test/interop/tunnel/unauthenticated.test.ts",
 );
 
-/** These use less than a quarter of a core. Together they take as long as the jobs beside them. */
+/** These use at most a third of a core. Together they take as long as the jobs beside them. */
 const mostlyWaits = matching(
-  "test/interop/accounts/resolver-peers.test.ts",
+  "test/interop/accounts/{resolver-peers,withdrawn-trust}.test.ts",
+  "test/interop/client/load-test.test.ts",
   "test/interop/examples/overview.test.ts",
   "test/interop/failover/readiness.test.ts",
   "test/interop/leaf/credentials.test.ts",
