@@ -71,10 +71,14 @@ function whyNoTakeover({ core, problems }: DrainingServer, route: RouteSession):
 
 /** Whether clients would lose something by moving to a box with this problem. An expired certificate counts
  *  even if ours has expired too, because only new connections check it. */
-function isWorse({ kind, code, about, accounts, count }: ProblemGroup, own: readonly Problem[]): boolean {
+function isWorse(theirs: ProblemGroup, own: readonly Problem[]): boolean {
+  const { kind, code, hop, about, accounts, count } = theirs;
   if (code === EXPIRED) return true;
   // A server is cut off from all boxes or from none, but a box that has restarted may know only its host.
-  if (!isStoppingKind(kind) || kind === "server cut off") return false;
+  if (kind === "server cut off") return false;
+  // An unstable route may well be the fault of the box that is being drained.
+  const losesMessages = isStoppingKind(kind) || (kind === "link unstable" && hop !== "routes");
+  if (!losesMessages) return false;
   const same = own.filter((problem) => problem.kind === kind);
   if (count === 0) return !same.some((problem) => readGroup(problem).about === about);
   const ours = new Set(same.flatMap(({ account }) => (account === undefined ? [] : peerText(account))));

@@ -174,6 +174,34 @@ describe("a drain", () => {
     expect(await drained(two)).toEqual([null]);
   });
 
+  test("refuses while a link of the other box keeps failing, even at a moment when it is up", async () => {
+    const [one, two] = cluster();
+    for (let round = 0; round < 7; round++) {
+      const gateway = two.dialB(["n1.b"]);
+      one.pass(4);
+      gateway.disconnect();
+      one.pass(2);
+    }
+    two.dialB(["n1.b"]);
+    one.fromB("n1");
+    expect(await drained(one)).toEqual([expect.stringContaining('"gw-2" has a problem (link unstable)')]);
+    one.pass(25);
+    expect(await drained(one)).toEqual([null]);
+  });
+
+  test("is not prevented by an unstable route, which the remaining box does not need", async () => {
+    const [one, two] = boxes(2);
+    for (let round = 0; round < 7; round++) {
+      one.join(two);
+      one.pass(4);
+      for (const box of [one, two]) box.core.routes.servers[0]!.close("Read Error");
+      one.pass(2);
+    }
+    one.join(two);
+    expect(two.ownProblems).toContainEqual(expect.objectContaining({ kind: "link unstable", about: "gw-1" }));
+    expect(await drained(one)).toEqual([null]);
+  });
+
   test("is not prevented by an outage that both boxes have", async () => {
     const [one, two] = boxes(2);
     one.join(two);
