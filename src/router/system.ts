@@ -9,7 +9,8 @@ import type { Session } from "../connection/session/session.ts";
 import { bytesOf } from "../lib/bytes.ts";
 import type { Millis } from "../lib/clock.ts";
 import { matches } from "../protocol/subject/match.ts";
-import { ACCOUNT_PINGS, USER_INFO } from "../protocol/subject/reserved.ts";
+import { ACCOUNT_PINGS, routingPrefixBytes, USER_INFO } from "../protocol/subject/reserved.ts";
+import { isValidSubject } from "../protocol/subject/subject.ts";
 import type { BacklogBound } from "../wan/queueing/backlog-bound.ts";
 import type { Forwarder } from "./routing/forward.ts";
 import { ServiceImport } from "./routing/imports/imports.ts";
@@ -123,12 +124,25 @@ export class System implements SystemSubscriptions {
   /** Decides whether a tenant's request from another server stays unanswered, and counts it if so. Such a
    *  response, or even an error, travels in the system account. On a congested link, the responses would use
    *  up that account's backlog, and its own messages would be lost. */
-  dropsRequest({ isImported, from }: InternalMessage): boolean {
+  dropsRequest({ isImported, from, reply }: InternalMessage): boolean {
     const isLocal = (from?.kind === Kind.Client || from?.kind === Kind.Leaf) && from.account !== this.account;
     if (!isImported || isLocal) return false;
-    const isDropped = this.core.backlogBound.hasLargeBacklog(this.core.accounts.text(this.account));
+    const name = this.core.accounts.text(this.account);
+    const isDropped = this.core.backlogBound.hasLargeBacklog(name) && this.#mayAddToBacklog(name, reply);
     if (isDropped) this.refusedRequests++;
     return isDropped;
+  }
+
+  /** False if a response to `reply` crosses only gateways and routes on which none of the system account's
+   *  messages wait. Leaf nodes get no such exception, because there may be thousands, and each could then
+   *  hold a large response. */
+  #mayAddToBacklog(name: string, reply: Uint8Array): boolean {
+    // The interest in these replies does not show where the response would go.
+    if (!isValidSubject(reply, 0, reply.length) || routingPrefixBytes(reply, 0, reply.length) > 0)
+      return true;
+    const { leafs, routes, gateways } = this.core.forwarder.importRouter.receiversOf(this.account, reply);
+    const queues = [...routes, ...gateways].map(({ session }) => session.egress.queue);
+    return leafs.length > 0 || queues.some((queue) => (queue?.accounts.get(name)?.bytes ?? 0) > 0);
   }
 
   // ---- called by the core ----

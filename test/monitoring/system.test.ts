@@ -250,6 +250,32 @@ describe("requests", () => {
     expect(received.match(/RMSG \$SYS _R_/g)!.length + server.core.system.refusedRequests).toBe(200);
   });
 
+  test("of a tenant in another region are answered while the link to a third region is congested", () => {
+    const gateway = { remotes: ["us", "ap"].map((name) => ({ name, urls: [url(name)] })) };
+    const { server } = new Speaking({ backlogBytesMax: 1_000_000, gateway });
+    server.core.start(server.now);
+    const regionOf = (name: string) => {
+      const [inbound, outbound] = [server.inbound(name), server.outbound(name)];
+      outbound.send(start(name, "$SYS"), `RS+ $SYS _R_.${name}.>`, complete(name, "$SYS"));
+      return { name, inbound, outbound };
+    };
+    const [us, ap] = [regionOf("us"), regionOf("ap")];
+    const header = 'NATS/1.0\r\nNats-Request-Info: {"acc":"ACC"}\r\n\r\n';
+    const ask = ({ name, inbound }: typeof us, count: number): void => {
+      const line = `HMSG $SYS $SYS.REQ.ACCOUNT.ACC.CONNZ _R_.${name}.a ${header.length} ${header.length}`;
+      for (let i = 0; i < count; i++, server.wait(10)) inbound.send(line, header);
+    };
+    us.outbound.readableBytes = 0;
+    ask(us, 300);
+    expect(server.core.system.refusedRequests).toBeGreaterThan(0);
+    ask(ap, 10);
+    expect(ap.outbound.receivedRaw().match(/RMSG \$SYS _R_/g) ?? []).toHaveLength(10);
+    // Once the second link is congested too, it gets hardly any backlog of its own.
+    ap.outbound.readableBytes = 0;
+    ask(ap, 300);
+    expect(ap.outbound.session.egress.pendingBytes).toBeWithin(1, 5_000);
+  });
+
   test("with any body get at most one response, and change nothing", () => {
     const speaking = new Speaking();
     const { server: isthmus } = speaking;

@@ -34,7 +34,7 @@ import { originBehindService } from "./receivers/origin.ts";
 import type { Resolver } from "./receivers/resolve.ts";
 import type { Sender } from "./receivers/sender.ts";
 import type { Handler } from "./receivers/system-subscriptions.ts";
-import type { ImportTargets, ServiceRoute } from "./receivers/targets.ts";
+import type { ImportTargets, ServiceRoute, TargetSet } from "./receivers/targets.ts";
 import { DESTINATION, isTraced } from "./trace/trace.ts";
 
 export interface ImportCounts {
@@ -109,11 +109,15 @@ export class ImportRouter {
     if (frame.buf.length > KEPT_BYTES_MAX) frame.buf = NOTHING;
   }
 
+  /** Returns the receivers of a message from this server, whose subject must have no routing prefix. */
+  receiversOf(account: number, subject: Uint8Array): TargetSet {
+    const hash = hashBytes(hashStart(this.core.seed, account), subject, 0, subject.length);
+    return this.forwarder.lookup(account, Source.Local, hash, subject, 0, subject.length);
+  }
+
   /** Reports whether a message from this server would have any receiver besides internal subscriptions. */
   wants(account: number, subject: Uint8Array): boolean {
-    const hash = hashBytes(hashStart(this.core.seed, account), subject, 0, subject.length);
-    const set = this.forwarder.lookup(account, Source.Local, hash, subject, 0, subject.length);
-    const { plain, queues, leafs, routes, gateways, imports } = set;
+    const { plain, queues, leafs, routes, gateways, imports } = this.receiversOf(account, subject);
     const servers = leafs.length + routes.length + gateways.length;
     if (plain.length + queues.length + servers > 0) return true;
     return imports !== null && (imports.answers || imports.clients.length + imports.leafs.length > 0);
