@@ -11,7 +11,19 @@ export function watchLog(server: string, text: string): void {
   if (line !== undefined) found.push(`${server} logged: ${line}`);
 }
 
-/** Throws if a server has logged an unexpected error since the last call. */
+// nats.js only prints an exception from a callback, so a failed assertion or a damaged message would pass
+// unnoticed there. A callback may still publish to a client that is closing at the end of a test.
+const printError = console.error;
+console.error = (...values: unknown[]): void => {
+  const [error] = values;
+  if (error instanceof Error && error.name === "UnhandledCallbackError") {
+    const isClosing = error.cause instanceof Error && /^(Closed|Draining)Connection/.test(error.cause.name);
+    if (!isClosing) found.push(error.message);
+  }
+  printError(...values);
+};
+
+/** Throws if a server has logged an unexpected error or a callback has thrown since the last call. */
 export function checkLogs(): void {
   if (found.length > 0) throw new Error(found.splice(0).join("\n"));
 }

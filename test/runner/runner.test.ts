@@ -263,3 +263,22 @@ test("an unexpected error in a server's log fails a file whose tests pass", asyn
   expect(broken.output).toContain("box logged: cid:1: unexpected error: a read began inside other work");
   expect((await run(startsServer("cid:1 - authentication error"))).failures).toEqual([]);
 });
+
+test("an exception in a client's callback fails the file, unless the client has closed", async () => {
+  const receives = (callback: string): string => String.raw`
+    import { connect, errors } from "${Bun.resolveSync("@nats-io/transport-node", REPO_ROOT)}";
+    test("receives", async () => {
+      const open = (peer) => void peer.write('INFO {"version":"2.15.4"}\r\n');
+      const data = (peer, chunk) => void (chunk.includes("PING") && peer.write("MSG a 1 0\r\n\r\nPONG\r\n"));
+      using server = Bun.listen({ hostname: "127.0.0.1", port: 0, socket: { open, data } });
+      const client = await connect({ port: server.port });
+      client.subscribe("a", { callback: () => { ${callback} } });
+      await client.flush();
+      await client.close();
+    });`;
+  const closed = await run(receives("throw new errors.ClosedConnectionError()"));
+  expect(closed).toMatchObject({ passed: 1, failures: [] });
+  const broken = await run(receives('JSON.parse("{")'));
+  expect([broken.passed, broken.failures.length]).toEqual([1, 1]);
+  expect(broken.output).toContain('"a" threw SyntaxError');
+});
