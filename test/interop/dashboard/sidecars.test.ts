@@ -91,7 +91,9 @@ describeInBrowser("the dashboard", () => {
     test("has the traffic of the time before it was opened", async () => {
       expect(await sentToSingapore()).toBeLessThan(1.3 * BURST);
       // The burst is the top of the chart, and what followed is at its bottom.
-      expect(await card("singapore").locator(".spark-out").getAttribute("d")).toMatch(/ 2\.0L.* 2[34]\.\d/);
+      await eventually(async () =>
+        expect(await card("singapore").locator(".spark-out").getAttribute("d")).toMatch(/ 2\.0L.* 2[34]\.\d/),
+      );
       await watched.page.getByRole("img", { name: /^Messages between regions: out \d/ }).waitFor();
     });
 

@@ -91,15 +91,19 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus(), "the tools of a tunnel", () 
   test("the metrics add up the connections to a region, and both ends agree", async () => {
     const of = (direction: string) =>
       new RegExp(`^isthmus_gateway_account_messages_total.*"APP".*"${direction}"`);
-    const sent = await countedAt([east], of("outbound"));
-    expect(sent).toBeGreaterThanOrEqual(1_002);
-    expect(await countedAt([west], of("inbound"))).toBe(sent);
-    const text = await metricsAt(east);
-    const link = 'gateway="west",region="west"';
-    expect(text).toContain(`isthmus_gateway_connections{${link},direction="outbound"} 2`);
-    expect(text).toContain(`account_mode{${link},account="APP",direction="inbound",mode="InterestOnly"} 1`);
-    expect(text).toContain(`isthmus_gateway_traffic_class_pending_bytes{${link},traffic_class="default"} 0`);
-    expect(text).toContain('isthmus_region_up{region="west",own_region="east"} 1');
+    await eventually(async () => {
+      const sent = await countedAt([east], of("outbound"));
+      expect(sent).toBeGreaterThanOrEqual(1_002);
+      expect(await countedAt([west], of("inbound"))).toBe(sent);
+      const text = await metricsAt(east);
+      const link = 'gateway="west",region="west"';
+      expect(text).toContain(`isthmus_gateway_connections{${link},direction="outbound"} 2`);
+      expect(text).toContain(`account_mode{${link},account="APP",direction="inbound",mode="InterestOnly"} 1`);
+      expect(text).toContain(
+        `isthmus_gateway_traffic_class_pending_bytes{${link},traffic_class="default"} 0`,
+      );
+      expect(text).toContain('isthmus_region_up{region="west",own_region="east"} 1');
+    });
     const bytes = (kind: string) =>
       countedAt([east], new RegExp(`^isthmus_gateway_sent_${kind}_bytes.*outbound`));
     expect(await bytes("plain")).toBeGreaterThan(1_000 * ORDER.length);
