@@ -15,7 +15,7 @@ function openCalls(code: string): string[] {
 
 const CLAIMS = {
   // The log comes through a pipe, so a line can arrive after any other sign of the same event.
-  "a line in the log of a process": /\bexpect\([^;\n]*\.log\)\.to(?:Contain|Match)\(/g,
+  "a line in the log of a process": /\bexpect\([^;\n]*(?:\.log|\blog\(\))\)\.to(?:Contain|Match)\(/g,
   // A server reviews its problems, and hears of those of other servers, only at intervals.
   "a problem": /\bexpectProblem\(|\bexpect\(await problemsAt\(.*\)\.to(?:Contain|Match)/g,
   "a status or a metric": /\bexpect\(await (?:status|superCluster|metrics)At\(.*\)\.to(?:Contain|Match)/g,

@@ -208,7 +208,9 @@ describeUnless(whyNoCluster() ?? whyNo(EXPORTER, findTool(EXPORTER)), "gateway b
     });
     expect((await boxes()).slice(0, 2)).toEqual(before);
     for (const { name } of before)
-      expect(await logOf(name)).toMatch(/Trapped "hangup" signal.*Reloaded configuration/s);
+      await eventually(async () =>
+        expect(await logOf(name)).toMatch(/Trapped "hangup" signal.*Reloaded configuration/s),
+      );
   });
 
   test("an upgrade stops each box in lame duck mode", async () => {

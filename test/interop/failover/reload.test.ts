@@ -147,10 +147,10 @@ describeWith("a region of two servers", ["isthmus", "2.15"], () => {
     const [client, log] = [await clientOf("west", "sys"), world.member(name).logFromNow()];
     await client.request(subject, "", { timeout: 10_000 }).then(
       (answer) => expect(answer.json<object>()).not.toHaveProperty("error"),
-      (error) => {
+      async (error) => {
         // If west is slow to confirm, the yield resets the connection that the response needs.
         if (!log().includes('Gateway connection closed: Standby - Remote: "west"')) throw error;
-        expect(log()).toContain("Reloaded");
+        await eventually(() => expect(log()).toContain("Reloaded"));
       },
     );
   }

@@ -135,7 +135,7 @@ describeUnless(missing, "a region that only dials out", () => {
     renumber(regions.west);
     await Promise.all(flows.map((flow) => flow.flows(10, 30_000)));
     await Promise.all(flows.map((flow) => flow.intact()));
-    expect(log()).toMatch(/resumed/i);
+    await eventually(() => expect(log()).toMatch(/resumed/i));
   }, 60_000);
 
   test("follows a failover in the other region", async () => {

@@ -6,6 +6,7 @@ import { blackHole, forget, renumber } from "../../lab/faults/packet-faults.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { WanWorld, whyNoWanWorld } from "../../lab/topology/wan-world.ts";
+import { eventually } from "../../lab/wait.ts";
 import type { Site } from "../../lab/wan/wan.ts";
 
 guardProcesses();
@@ -30,7 +31,8 @@ describeUnless(missing, "each message arrives once and in order, in both directi
       await FAULTS[name]!(regions.west);
       await Promise.all(flows.map((flow) => flow.flows(10, 30_000)));
       await Promise.all(flows.map((flow) => flow.intact()));
-      for (const log of logs) expect(log()).toMatch(/Connection to gateway "\w+" resumed/);
+      for (const log of logs)
+        await eventually(() => expect(log()).toMatch(/Connection to gateway "\w+" resumed/));
     },
     120_000,
   );

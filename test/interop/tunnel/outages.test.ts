@@ -8,6 +8,7 @@ import { describeUnless } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { whyNoWanWorld } from "../../lab/topology/wan-world.ts";
 import { Flow } from "../../lab/traffic/flow.ts";
+import { eventually } from "../../lab/wait.ts";
 import { type Site, Wan } from "../../lab/wan/wan.ts";
 import { connectionIds, whyNoTunnels } from "./checks.ts";
 
@@ -40,7 +41,7 @@ describeUnless(whyNoWanWorld() ?? whyNoTunnels(), "no message is lost and no gat
         await Promise.all(flows.map((flow) => flow.intact()));
         expect(await connectionIds(cluster.servers())).toEqual(ids);
         for (const log of logs) {
-          expect(log()).toMatch(/Connection to gateway "\w+" resumed/);
+          await eventually(() => expect(log()).toMatch(/Connection to gateway "\w+" resumed/));
           // Abandoned dials are no errors. A handshake that was under way when the fault began does time out.
           expect(log()).not.toMatch(/TLS gateway handshake error: (?!i\/o timeout)/);
         }

@@ -8,6 +8,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
+import { eventually } from "../../lab/wait.ts";
 import { connectionIds, whyNoTunnels, withEntry } from "./checks.ts";
 
 setDefaultTimeout(120_000);
@@ -53,8 +54,10 @@ describeUnless(whyNoTunnels(), "two tunnels in each region", () => {
       await allConnected();
       await tunnel.start();
     }
-    expect(logs.map((log) => log()).join()).toMatch(
-      /failed over to .* does not answer, but "gw-\d.west" does/,
+    await eventually(() =>
+      expect(logs.map((log) => log()).join()).toMatch(
+        /failed over to .* does not answer, but "gw-\d.west" does/,
+      ),
     );
     expect(await connectionIds(cluster.servers("east"))).toEqual(ids);
   });
