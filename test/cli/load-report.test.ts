@@ -297,6 +297,12 @@ test("the chart leaves out spoiled and interrupted steps, and says that its axis
   expect(page).toContain("say nothing about the deployment");
 });
 
+test("the labels of the chart's axes have no trailing zeros", () => {
+  const page = reportHtml(sweep([step(50), step(100)], 100, "max-rate"));
+  const labels = [...page.matchAll(/>([\d.,]+)<\/text>/g)].map(([, label]) => label);
+  expect(labels).toEqual(["1", "10", "100", "0", "20", "40", "60", "80", "100"]);
+});
+
 test("a missing CPU figure has its reason", () => {
   const servers = [{ ...BOX, cpu: null, cpuMicrosPerMessage: null, memoryBytes: 1 << 20 }];
   expect(reportText(report([step(1000, { servers })]))).toContain("Sampling begins 2 s into a step.");

@@ -63,10 +63,10 @@ export function lineChart({ title, unit, xUnit, ticks = [], isLog = false, lines
     LEFT_MARGIN + part(x, value) * (WIDTH - LEFT_MARGIN - RIGHT_MARGIN);
   const down = (value: number): number =>
     HEIGHT - BOTTOM_MARGIN - part(y, value) * (HEIGHT - TOP_MARGIN - BOTTOM_MARGIN);
-  const named = ticks.length > 0 ? ticks : evenly(x).map((value) => [value, figureText(value)] as const);
-  const grid = evenly(y).map((value) => [
+  const named = ticks.length > 0 ? ticks : ticksOf(x);
+  const grid = ticksOf(y).map(([value, name]) => [
     `<path d="M${LEFT_MARGIN} ${at(down(value))}H${WIDTH - RIGHT_MARGIN}" class="grid"/>`,
-    words(LEFT_MARGIN - 8, down(value) + 4, figureText(value), "end"),
+    words(LEFT_MARGIN - 8, down(value) + 4, name, "end"),
   ]);
   const drawn = lines.map(({ name, points: own, color: chosen, dashes = "none", hasDots }, index) => {
     const color = chosen ?? COLORS[index % COLORS.length]!;
@@ -145,11 +145,11 @@ function part({ min, max, isLog }: Scale, value: number): number {
   return (value - min) / (max - min);
 }
 
-function evenly({ min, max, isLog }: Scale): number[] {
+function ticksOf({ min, max, isLog }: Scale): (readonly [value: number, name: string])[] {
   const steps = isLog ? Math.round(Math.log10(max / min)) : TICKS;
   return Array.from({ length: steps + 1 }, (_, step) =>
     isLog ? min * 10 ** step : min + (max - min) * (step / steps),
-  );
+  ).map((value) => [value, value.toLocaleString("en-US", { signDisplay: "negative" })]);
 }
 
 export function words(x: number, y: number, text: string, anchor: "start" | "middle" | "end"): string {
