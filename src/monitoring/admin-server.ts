@@ -14,12 +14,6 @@ import { response } from "./response.ts";
 /** Maximum size of a request body in bytes: the same as for a configuration file. */
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
 
-/**
- * Disables the idle timeout, because a stream may pause and a reload may take long. Bun's types lack this
- * option for Unix sockets, where `server.timeout()` has no effect.
- */
-const NO_TIMEOUT: object = { idleTimeout: 0 };
-
 export class AdminServer {
   readonly #budget = new TimeBudget();
   #server: Bun.Server<undefined> | null = null;
@@ -38,7 +32,8 @@ export class AdminServer {
         unix: path,
         development: false,
         maxRequestBodySize: BODY_BYTES_MAX,
-        ...NO_TIMEOUT,
+        // A stream may pause, and a reload may take long. On a Unix socket, `server.timeout()` has no effect.
+        idleTimeout: 0,
         fetch: (request) => {
           received(request);
           return this.#answer(request);
