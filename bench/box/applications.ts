@@ -34,6 +34,8 @@ const SUBSCRIBERS = Array.from({ length: 32 }, (_, subject) => {
 });
 
 const STREAM = { name: "ORDERS", storage: "memory", placement: { tags: ["west-1"] } };
+/** The clients' ping interval, as the tutorial sets it. */
+const PING_MILLIS = 2_000;
 const RETRY_MILLIS = 250;
 const START_MILLIS = 60_000;
 
@@ -57,6 +59,8 @@ export class Applications implements Orders {
     this.#subscribe();
     await this.#greetRegion([...this.#edges, ...this.#clients]);
     await this.#createStream();
+    let turn = 0;
+    setInterval(() => void inTurn(this.#clients, turn++).ping(), PING_MILLIS / CLIENT_COUNT).unref();
   }
 
   /** Follows the schedule whatever the servers do. Throws if a message is lost, duplicated or changed. */
