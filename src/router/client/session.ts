@@ -257,7 +257,7 @@ export class ClientSession extends ProtocolSession {
       case Op.Connect:
         return this.#connect(now);
       case Op.Ping:
-        return this.#ping();
+        return this.#ping(now);
       case Op.Pong:
         return void this.keepalive.pong(now);
       case Op.Ok:
@@ -279,8 +279,8 @@ export class ClientSession extends ProtocolSession {
     else this.closeForFault(fault, fault === "line-too-long" ? FAULTS[fault].answer : answer);
   }
 
-  #ping(): void {
-    this.egress.text("PONG\r\n");
+  #ping(now: Millis): void {
+    this.answerPing(now);
     if (!this.#connected) return;
     const remote_account = this.core.accounts.text(this.account);
     const system = this.core.isSystem(this.account) ? { acc_is_sys: true } : {};

@@ -281,7 +281,7 @@ export abstract class LeafSession extends CompressibleSession {
       case Op.Unsubscribe:
         return removeInterest(this);
       case Op.Ping:
-        return this.egress.text("PONG\r\n");
+        return this.answerPing(now);
       case Op.Pong:
         return this.pong(now);
       case Op.Ok:

@@ -298,7 +298,7 @@ export class RouteSession extends CompressibleSession {
       case Op.Info:
         return this.#info(now);
       case Op.Ping:
-        return this.egress.text("PONG\r\n");
+        return this.answerPing(now);
       case Op.Pong:
         return this.pong(now);
       case Op.Ok:

@@ -55,10 +55,10 @@ class Paced extends Tunneled {
   }
 
   /** An edge server in the box's own network, which answers each PING only after this time. */
-  pretender(millis: number): Peer {
+  pretender(millis: number, name = "edge"): Peer {
     const edge = this.open("edge", "north", LEAF_PORT)!;
     edge.onLine = ({ verb }) => verb === "PING" && this.clock.after(millis, () => edge.send("PONG\r\n"));
-    edge.send(`${connectOf("edge")}\r\nLS+ y\r\n`);
+    edge.send(`${connectOf(name)}\r\nLS+ y\r\n`);
     this.pass(5_000);
     return edge;
   }
@@ -132,6 +132,27 @@ describe("a busy router", () => {
       return world.localDelay();
     });
     expect(Math.max(...delays)).toBeWithin(LOCAL_MILLIS, 4 + LOCAL_MILLIS);
+  });
+
+  test.each(["clients", "edge servers"])("sleeps although near %s send keepalive PINGs", (kind) => {
+    const world = new Paced(80);
+    const peers = Array.from({ length: 20 }, (_, at) => {
+      return kind === "clients" ? world.client() : world.pretender(0, `edge-${at}`);
+    });
+    world.pass(500);
+    world.stream(1_000);
+    for (const peer of peers) {
+      peer.send("PING\r\n");
+      world.pass(50);
+    }
+    expect(world.sleeps.length).toBeGreaterThan(200);
+  });
+
+  test("does not delay a client that flushes again and again", () => {
+    const world = new Paced(80);
+    const client = world.client("PING\r\n");
+    world.stream(1_000).stream(1_000, client, "PING\r\n").pass(1_000);
+    expect(world.sleeps).toEqual([]);
   });
 
   test("does not sleep after it has read a full batch", () => {
