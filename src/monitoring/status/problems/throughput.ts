@@ -114,7 +114,7 @@ function* tooSlow(core: AnyCore): Iterable<Found> {
     const effect =
       since === NEVER
         ? `messages wait for ${Math.round(waitedMillis / 1_000)} s`
-        : `${messages} were dropped`;
+        : `${messages} messages were dropped`;
     yield {
       kind: "link too slow",
       ...whose,
