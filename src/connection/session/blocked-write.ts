@@ -7,8 +7,9 @@ import type { Egress } from "../../wan/queueing/egress.ts";
 import type { SessionLink } from "./session-link.ts";
 
 /** Returns how long a write to another server may block. With TLS, the first write that times out ends the
- *  connection. Without TLS, nats-server tries again if that write has sent anything, which it usually
- *  has. Source: handleWriteTimeout in client.go of nats-server. */
+ *  connection. Without TLS, nats-server tries again if that write has sent anything. That depends on how the
+ *  kernel has divided its buffer, so we always wait for the second attempt, and never drop messages that
+ *  nats-server would have kept. Source: handleWriteTimeout in client.go of nats-server. */
 export function serverWriteMillisMax(writeDeadlineMillis: Millis, isTls: boolean): Millis {
   return writeDeadlineMillis * (isTls ? 1 : 2);
 }
