@@ -14,6 +14,9 @@ import type { Core } from "../server/router-core.ts";
 const ANSWER_MILLIS: Millis = 3_000;
 const POLL_MILLIS: Millis = 20;
 
+/** A link with one of these problems carries nothing, so the other box's unstable link is still better. */
+const OUTAGE_KINDS: readonly string[] = ["region down", "account down", "no progress"];
+
 export interface DrainingServer {
   readonly core: Pick<Core, "pair" | "routes" | "knownServers">;
   readonly clock: Clock;
@@ -79,7 +82,9 @@ function isWorse(theirs: ProblemGroup, own: readonly Problem[]): boolean {
   // An unstable route may well be the fault of the box that is being drained.
   const losesMessages = isStoppingKind(kind) || (kind === "link unstable" && hop !== "routes");
   if (!losesMessages) return false;
-  const same = own.filter((problem) => problem.kind === kind);
+  const isAsBad = (other: string): boolean =>
+    other === kind || (kind === "link unstable" && OUTAGE_KINDS.includes(other));
+  const same = own.filter((problem) => isAsBad(problem.kind));
   if (count === 0) return !same.some((problem) => readGroup(problem).about === about);
   const ours = new Set(same.flatMap(({ account }) => (account === undefined ? [] : peerText(account))));
   return count > ours.size || accounts.some((account) => !ours.has(account));

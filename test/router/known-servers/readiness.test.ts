@@ -189,6 +189,23 @@ describe("a drain", () => {
     expect(await drained(one)).toEqual([null]);
   });
 
+  test("is not prevented by an unstable link to a region that this box does not reach at all", async () => {
+    const [one, two] = boxes(2);
+    one.join(two);
+    for (let round = 0; round < 7; round++) {
+      const gateway = two.dialB(["n1.b"]);
+      one.pass(4);
+      gateway.disconnect();
+      one.pass(2);
+    }
+    two.dialB(["n1.b"]);
+    two.fromB("n1");
+    one.pass(5);
+    expect(one.ownProblems).toContainEqual(expect.objectContaining({ kind: "region down", about: "B" }));
+    expect(two.ownProblems).toContainEqual(expect.objectContaining({ kind: "link unstable", about: "B" }));
+    expect(await drained(one)).toEqual([null]);
+  });
+
   test("is not prevented by an unstable route, which the remaining box does not need", async () => {
     const [one, two] = boxes(2);
     for (let round = 0; round < 7; round++) {
