@@ -298,7 +298,8 @@ export class RouteSession extends CompressibleSession {
       case Op.Info:
         return this.#info(now);
       case Op.Ping:
-        return this.answerPing(now);
+        // Another box sends PINGs from two timers, its keepalive and its link watch, which may fire together.
+        return this.egress.unhurriedText("PONG\r\n");
       case Op.Pong:
         return this.pong(now);
       case Op.Ok:

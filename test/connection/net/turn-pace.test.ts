@@ -6,8 +6,8 @@ import { coreOptions } from "../../../src/appliance/core-options.ts";
 import { readConfiguration } from "../../../src/config/read/read.ts";
 import { wholeInterest } from "../../lab/raw/raw-gateway.ts";
 import { READS_MILLIS } from "../../simulation/process.ts";
-import { CLIENT_PORT, LEAF_PORT, SimulatedServer } from "../../simulation/server.ts";
-import { connectOf } from "../../support/test-server.ts";
+import { CLIENT_PORT, LEAF_PORT, ROUTE_PORT, SimulatedServer } from "../../simulation/server.ts";
+import { connectOf, routeInfoOf } from "../../support/test-server.ts";
 import { CLUSTER_PORT, LOGIN, type Peer, Tunneled } from "../../tunnel/tunneled.ts";
 
 const STEP_MILLIS = 0.05;
@@ -19,7 +19,8 @@ class Box extends SimulatedServer {
   protected coreOptions(serverId: string) {
     const urls = [`nats://${LOGIN.user}:${LOGIN.pass}@west:${CLUSTER_PORT}`];
     const gateway = { name: "north", listen: "0.0.0.0:7222", gateways: [{ name: "west", urls }] };
-    const text = JSON.stringify({ gateway, leafnodes: { port: LEAF_PORT, compression: "off" } });
+    const cluster = { name: "north", port: ROUTE_PORT };
+    const text = JSON.stringify({ gateway, cluster, leafnodes: { port: LEAF_PORT, compression: "off" } });
     const { configuration } = readConfiguration(text, { file: "", environment: {} });
     return { ...coreOptions(configuration, serverId), cacheSlots: 64, fastPath: false };
   }
@@ -61,6 +62,17 @@ class Paced extends Tunneled {
     edge.send(`${connectOf(name)}\r\nLS+ y\r\n`);
     this.pass(5_000);
     return edge;
+  }
+
+  /** Another box of the same cluster. */
+  route(): Peer {
+    const route = this.open("other", "north", ROUTE_PORT)!;
+    const cluster = "north";
+    route.send(`CONNECT ${JSON.stringify({ name: "Nother", cluster })}\r\n`);
+    route.send(`${routeInfoOf("other", { cluster })}\r\n`);
+    this.pass(500);
+    expect(this.box.core.routes.servers).toHaveLength(1);
+    return route;
   }
 
   /** Lets `peer` send four messages per millisecond from now on. */
@@ -146,6 +158,16 @@ describe("a busy router", () => {
       world.pass(50);
     }
     expect(world.sleeps.length).toBeGreaterThan(200);
+  });
+
+  test("sleeps although another box sends its keepalive PING together with that of its link watch", () => {
+    const world = new Paced(80);
+    const route = world.route();
+    world.stream(200).pass(100);
+    const before = world.sleeps.length;
+    route.send("PING\r\nPING\r\n");
+    world.pass(100);
+    expect(world.sleeps.length - before).toBeGreaterThan(20);
   });
 
   test("does not delay a client that flushes again and again", () => {
