@@ -157,6 +157,17 @@ describe("a drain", () => {
     return [one, two];
   }
 
+  /** Interrupts the link from `box` to B for 2 s in every 6 s, and leaves it up. `other` is joined to it. */
+  function flapGateway(box: Box, other: Box): void {
+    for (let round = 0; round < 7; round++) {
+      const gateway = box.dialB(["n1.b"]);
+      other.pass(4);
+      gateway.disconnect();
+      other.pass(2);
+    }
+    box.dialB(["n1.b"]);
+  }
+
   test("needs a box that reaches the same regions, and is not in lame duck mode", async () => {
     const [one, two] = cluster();
     expect(await drained(one)).toEqual(['"gw-2" does not reach region B']);
@@ -176,13 +187,7 @@ describe("a drain", () => {
 
   test("refuses while a link of the other box keeps failing, even at a moment when it is up", async () => {
     const [one, two] = cluster();
-    for (let round = 0; round < 7; round++) {
-      const gateway = two.dialB(["n1.b"]);
-      one.pass(4);
-      gateway.disconnect();
-      one.pass(2);
-    }
-    two.dialB(["n1.b"]);
+    flapGateway(two, one);
     one.fromB("n1");
     expect(await drained(one)).toEqual([expect.stringContaining('"gw-2" has a problem (link unstable)')]);
     one.pass(25);
@@ -192,13 +197,7 @@ describe("a drain", () => {
   test("is not prevented by an unstable link to a region that this box does not reach at all", async () => {
     const [one, two] = boxes(2);
     one.join(two);
-    for (let round = 0; round < 7; round++) {
-      const gateway = two.dialB(["n1.b"]);
-      one.pass(4);
-      gateway.disconnect();
-      one.pass(2);
-    }
-    two.dialB(["n1.b"]);
+    flapGateway(two, one);
     two.fromB("n1");
     one.pass(5);
     expect(one.ownProblems).toContainEqual(expect.objectContaining({ kind: "region down", about: "B" }));
