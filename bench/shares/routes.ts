@@ -77,7 +77,7 @@ async function burst(system: System): Promise<Figure[]> {
   const tap = new LinkTap(far.route, SLOW_ROUTE);
   using _ = { [Symbol.dispose]: () => tap.close() };
   tap.dialerAt = () => "";
-  // Without a pool, nats-server has one connection too, so that the tap's rate is that of the whole route.
+  // Without a pool, both accounts share one connection, and the tap's rate is that of the whole link.
   const common = { name: "C", pool_size: -1 };
   const accounts = accountsOf(["TENANT", "OTHER"]);
   const advertise = loopback(tap.port);

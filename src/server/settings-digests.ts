@@ -18,6 +18,7 @@ export type Public<T> = T extends readonly (infer Element)[]
 /** Leaves out the options of dialed connections, whose URLs and credentials are secret too. */
 interface Settings extends Public<Pick<CoreOptions, "accounts" | "traffic">> {
   readonly leaf: Public<Pick<NonNullable<CoreOptions["leaf"]>, "listen">> | null;
+  readonly route?: { readonly dedicated: ReadonlySet<string> } | null;
 }
 
 /** An object is not a value, because at run time it would still have its secret fields. */
@@ -37,19 +38,20 @@ export class Digests {
 }
 
 function partsOf(settings: Settings): { [part in keyof SettingsDigests]?: readonly Value[] } {
-  const { accounts, traffic = [], leaf } = settings;
+  const { accounts, traffic = [], leaf, route } = settings;
   const { operator, systemAccount } = accounts;
+  const special = [systemAccount, sorted([...(route?.dedicated ?? [])])];
   // In operator mode the JWTs define all other parts, and each server loads an account only on first use.
   if (operator != null) {
     const { operators, pinnedAccounts } = operator.trust;
     const keys = operators.map(({ subject, signingKeys }) => [subject, sorted(signingKeys)]);
     // A directory gets its accounts from other servers, so there the preloaded JWTs are only a start.
     const jwts = operator.directory ? [] : operator.preload;
-    return { accounts: [...keys, ...jwts, [systemAccount], ["pinned", sorted(pinnedAccounts ?? [])]] };
+    return { accounts: [...keys, ...jwts, special, ["pinned", sorted(pinnedAccounts ?? [])]] };
   }
   return {
     // The limits of an account are left out, because they apply to each server separately.
-    accounts: [...accounts.names, [systemAccount]],
+    accounts: [...accounts.names, special],
     users: usersOf(accounts),
     ...(leaf?.listen && { "leaf node users": leafUsersOf(leaf.listen.authorization) }),
     "imports and exports": traffic.flatMap(({ account: importer, streams, services }) => [

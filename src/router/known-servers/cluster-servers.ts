@@ -49,7 +49,7 @@ export interface ClusterServer extends ServerState {
 }
 
 interface Cluster {
-  readonly routes: Pick<Routes, "remotes" | "options" | "isConnected" | "servers">;
+  readonly routes: Pick<Routes, "remotes" | "options" | "isComplete" | "servers">;
   readonly gateways: GatewayState | null;
   readonly startedAt: Millis;
 }
@@ -64,7 +64,7 @@ export class ClusterServers {
 
   constructor(private readonly core: Cluster) {}
 
-  /** Call it when the login of a route has succeeded. */
+  /** Call it when the login of a route has succeeded, and its pool is complete. */
   joined({ peer, remote, solicited }: RouteSession): void {
     if (this.#entries.some(({ id, since }) => id === peer.serverId && since === null)) return;
     const host = peer.url === "" ? (solicited?.url.host ?? remote.ip) : peer.host;
@@ -98,7 +98,7 @@ export class ClusterServers {
     for (const entry of this.#entries) if (entry.id === serverId) entry.isLeaving = true;
   }
 
-  /** Call it when the last route to a server has ended. */
+  /** Call it when a route has ended that no other replaces. Some accounts then cannot reach the server. */
   left({ peer, closing, lastError, lastActivity }: RouteSession, now: Millis): void {
     const since = closing === "Stale Connection" ? lastActivity : now;
     const entry = this.#entries.find(({ id }) => id === peer.serverId);
@@ -227,7 +227,7 @@ export class ClusterServers {
   get unreached(): RouteRemote[] {
     return this.#ofOthers.filter(
       (remote) =>
-        !this.core.routes.isConnected(remote.serverId) &&
+        !this.core.routes.isComplete(remote.serverId) &&
         (remote.ownAddresses.size === 0 || remote.outage.attempts > 0) &&
         !this.#entries.some((entry) => entry.since === null && leadsTo(remote, entry)),
     );

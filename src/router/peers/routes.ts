@@ -9,7 +9,7 @@ import type { Address } from "../../connection/session/session.ts";
 import type { Millis } from "../../lib/clock.ts";
 import { Count } from "../../lib/counters.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
-import type { RouteInfo } from "../../protocol/route-documents.ts";
+import type { PoolSlot, RouteInfo } from "../../protocol/route-documents.ts";
 import { routeMovedLine, routeReplyKeyLine } from "../../protocol/route-writer.ts";
 import { ONE_TRAFFIC_CLASS } from "../../wan/queueing/options.ts";
 import type { RouteLogin } from "../route/handshake.ts";
@@ -25,7 +25,7 @@ import type { RoutesCore } from "./routes-core.ts";
 export class Routes implements RouteHost, RouteTable {
   /** All route sessions, including closing ones, until they have ended. */
   readonly all = new Set<RouteSession>();
-  /** The established routes: one to each other server, or several to a nats-server with a pool. */
+  /** The established routes: a pool to each other server, or a single one if either end has no pool. */
   ready: readonly RouteSession[] = [];
   readonly remotes: RouteRemotes;
   readonly prefixed = new RoutedReplies();
@@ -102,9 +102,11 @@ export class Routes implements RouteHost, RouteTable {
     return Math.min(this.remotes.deadline, this.#poolCheck.deadline);
   }
 
-  /** One connection to each other server, for control lines that concern no particular account. */
+  /** One connection to each other server, for control lines that concern no particular account. Two boxes
+   *  both use the first of their pool, because what they report to each other is valid until it closes. */
   get servers(): readonly RouteSession[] {
-    return [...new Map(this.ready.map((session) => [session.peer.serverId, session])).values()];
+    const usable = this.ready.filter(({ peer, share }) => !peer.isIsthmus || share.slot === 0);
+    return [...new Map(usable.map((session) => [session.peer.serverId, session])).values()];
   }
 
   // ---- called by forward ----
@@ -156,8 +158,10 @@ export class Routes implements RouteHost, RouteTable {
     });
   }
 
-  hasRoute(serverId: string): boolean {
-    return this.ready.some(({ peer, isMutual }) => peer.serverId === serverId && peer.isIsthmus && isMutual);
+  hasRoute(serverId: string, slot: PoolSlot): boolean {
+    return this.#poolTo(serverId).some(
+      ({ peer, share, isMutual }) => peer.isIsthmus && isMutual && (share.size === 0 || share.slot === slot),
+    );
   }
 
   routeReady(session: RouteSession, info: RouteInfo, now: Millis): "ready" | "duplicate" | "waits" {
@@ -174,32 +178,52 @@ export class Routes implements RouteHost, RouteTable {
     }
     other?.close("Duplicate Route");
     this.#waiting.delete(session);
-    const isFirst = !this.isConnected(serverId);
+    const { slot } = session.share;
+    const isFirst = session.peer.isIsthmus ? slot === 0 : !this.isConnected(serverId);
     this.ready = [...this.ready, session];
     this.remotes.ready(session);
     this.#poolCheck.routeReady(session, now);
-    const { slot } = session.share;
     const whose = typeof slot === "string" ? ` for account "${slot}"` : "";
     const line = `${name} - Route to server "${serverName}" (${serverId}) registered${whose}`;
     this.core.environment.log.info(line, { ...fields, peer: serverName });
-    if (session.solicited === null) this.core.knownServers.cluster.joined(session);
-    if (!isFirst) return "ready";
-    this.gossip.introduce(session, info);
+    if (session.solicited === null) this.#joined(session);
+    // The connections of a pool have no common order, so each gets what must precede its messages.
     if (session.peer.isIsthmus && this.core.hasGateways)
       session.egress.text(routeReplyKeyLine(this.options!.identity.serverId, this.core.replyKeys.own));
+    this.gossip.announceIfLame(session);
+    if (!isFirst) return "ready";
+    this.gossip.introduce(session, info);
     this.core.gateways?.routeJoined(session);
     this.gossip.addressesChanged(session.peer.addresses, now);
-    this.gossip.announceIfLame(session);
     return "ready";
   }
 
   routeAccepted(session: RouteSession, now: Millis): void {
     this.remotes.accepted(session, now);
-    this.core.knownServers.cluster.joined(session);
+    this.#joined(session);
+  }
+
+  #joined(session: RouteSession): void {
+    if (this.isComplete(session.peer.serverId)) this.core.knownServers.cluster.joined(session);
   }
 
   isConnected(serverId: string): boolean {
-    return this.ready.some((other) => other.peer.serverId === serverId);
+    return this.#poolTo(serverId).length > 0;
+  }
+
+  /** Whether no connection of the pool to this server is missing. A nats-server's dedicated routes do not
+   *  count, because it refuses those of accounts that it has not loaded. */
+  isComplete(serverId: string): boolean {
+    const pool = this.#poolTo(serverId);
+    if (pool.length === 0) return false;
+    const { share, peer, options } = pool[0]!;
+    const needed: PoolSlot[] = Array.from({ length: share.size }, (_, index) => index);
+    if (share.size > 0 && peer.isIsthmus) needed.push(...options.dedicated);
+    return needed.every((slot) => pool.some((route) => route.share.slot === slot));
+  }
+
+  #poolTo(serverId: string): RouteSession[] {
+    return this.ready.filter(({ peer }) => peer.serverId === serverId);
   }
 
   /** Returns the ready connection that carries the same accounts to the same server. */
@@ -243,7 +267,7 @@ export class Routes implements RouteHost, RouteTable {
    *  the old route, so we reconnect and get all interest again. */
   #accountMoves({ peer: { serverId }, egress }: RouteSession, { moveId }: RouteInfo): void {
     egress.text(routeMovedLine(moveId));
-    for (const each of this.ready) if (each.peer.serverId === serverId) each.close("Configuration Changed");
+    for (const each of this.#poolTo(serverId)) each.close("Configuration Changed");
   }
 
   routeMessage(session: RouteSession, now: Millis): void {
@@ -279,10 +303,8 @@ export class Routes implements RouteHost, RouteTable {
     this.#waiting.delete(session);
     const isServed = [...this.ready, ...this.#waiting].some((other) => isSame(other, session));
     this.core.knownServers.peers.routeEnded(session);
-    if (ready && !this.isConnected(serverId)) {
-      this.core.knownServers.cluster.left(session, now);
-      this.gossip.addressesChanged(session.peer.addresses, now);
-    }
+    if (ready && !this.isComplete(serverId)) this.core.knownServers.cluster.left(session, now);
+    if (ready && !this.isConnected(serverId)) this.gossip.addressesChanged(session.peer.addresses, now);
     this.remotes.ended(session, reason, isServed, now);
     this.remotes.tick(now);
     const said = serverName === "" ? "" : ` - Remote: "${serverName}"`;

@@ -18,6 +18,7 @@ import { type GossipMode, type PoolSlot, type RouteInfo, routeInfo } from "../..
 import { routeConnectLine, routeInfoLine } from "../../protocol/route-writer.ts";
 import { DEDICATED_ROUTE, OLD_ROUTE } from "../../protocol/verbs.ts";
 import { clusterRefusal, connectRefusal, serverRefusal, slotRefusal } from "./admission.ts";
+import { agreedPoolSize } from "./pool.ts";
 import type { RouteSession } from "./session.ts";
 
 /** A route that we dialed begins with the step AwaitingInfo. If there is a second route to the same server,
@@ -144,7 +145,7 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
     const refusal = serverRefusal(info, fields.has("client_id"), options, solicited?.url ?? null);
     if (refusal !== null) session.refuse(...refusal);
     else if (info.serverId === options.identity.serverId) this.closeDuplicate();
-    else if (solicited !== null && host.hasRoute(info.serverId)) {
+    else if (solicited !== null && host.hasRoute(info.serverId, solicited.slot)) {
       // Close before sending our INFO: on receiving it, the other server might close the route that is in
       // use.
       session.identified({ serverId: info.serverId });
@@ -158,11 +159,10 @@ export class RouteHandshake extends Handshake<RouteSession, RouteStep, RouteResu
   #joinPool(info: RouteInfo): boolean {
     const { session } = this;
     const { options, solicited, share } = session;
-    // Two Isthmus servers need no pool: one connection is enough to route responses between them, and each
-    // server runs on one CPU core.
-    share.size = options.poolSize === 0 || info.isIsthmus ? 0 : info.poolSize;
+    share.size = agreedPoolSize(options.poolSize, info);
     const { slot } = solicited ?? info;
     if (share.size === 0) {
+      share.slot = 0;
       if (typeof slot === "number") return true;
       // A nats-server may open a dedicated route even though our INFO says that we use none, because it reads
       // that part of the INFO only after compression is negotiated.

@@ -10,9 +10,9 @@ export interface RouteOptions {
   readonly identity: RouteIdentity;
   /** The configured servers. The other servers of the cluster are learned from them. */
   readonly urls: readonly ServerUrl[];
-  /** `poolSize` is the number of connections to each nats-server that also uses a pool. If it is 0, one
-   *  connection carries all accounts. `dedicated` has the accounts that get a connection of their own to such
-   *  a server, including the system account. */
+  /** `poolSize` is the number of connections to each server that also uses a pool. If it is 0, one connection
+   *  carries all accounts. `dedicated` has the accounts that get a connection of their own to such a server,
+   *  including the system account. */
   readonly poolSize: number;
   readonly dedicated: ReadonlySet<string>;
   /** Credentials that other servers must present. We also send them when we dial a discovered server. The

@@ -1,14 +1,20 @@
-// Decides which accounts each connection in a route pool carries. We must support pools because of responses
-// from other regions: a nats-server with a pool passes such a response to the addressed server only over a
-// pooled connection. Source: route.md §2.
+// Decides which accounts each connection in a route pool carries. Decision 19 explains why boxes have pools
+// too. Source: route.md §2.
 
 import { bytesOf, textOf } from "../../lib/bytes.ts";
 import type { NameTable } from "../../lib/intern.ts";
-import type { PoolSlot } from "../../protocol/route-documents.ts";
+import type { PoolSlot, RouteInfo } from "../../protocol/route-documents.ts";
 
 const FNV_OFFSET = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
 const NOTHING = new Uint8Array(0);
+
+/** Returns the number of connections over which both servers spread their accounts, or 0 if either has no
+ *  pool. A nats-server always uses its own size, so we follow it. Two boxes use the larger of their sizes. */
+export function agreedPoolSize(own: number, other: Pick<RouteInfo, "poolSize" | "isIsthmus">): number {
+  if (own === 0 || other.poolSize === 0) return 0;
+  return other.isIsthmus ? Math.max(own, other.poolSize) : other.poolSize;
+}
 
 /** The accounts that one connection carries. */
 export class PoolShare {
@@ -16,8 +22,8 @@ export class PoolShare {
     private readonly accounts: NameTable,
     /** Accounts with a connection of their own. */
     private readonly dedicated: ReadonlySet<string>,
-    /** The size of the other server's pool, over which the accounts without a dedicated route are spread. If
-     *  it is 0, there is no pool, and this connection carries all accounts. */
+    /** The size of the pool, over which the accounts without a dedicated route are spread. If it is 0, there
+     *  is no pool, and this connection carries all accounts. */
     public size: number,
     public slot: PoolSlot,
   ) {}

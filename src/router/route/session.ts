@@ -16,7 +16,7 @@ import { UNKNOWN_LINE_BYTES } from "../../lib/limits.ts";
 import { readConnect } from "../../protocol/connect.ts";
 import type { LineReader } from "../../protocol/line-reader.ts";
 import { Op } from "../../protocol/op.ts";
-import { type RouteInfo, routeInfo } from "../../protocol/route-documents.ts";
+import { type PoolSlot, type RouteInfo, routeInfo } from "../../protocol/route-documents.ts";
 import { routeRegionsLine } from "../../protocol/route-writer.ts";
 import { afterPrefixes } from "../../protocol/subject/reserved.ts";
 import { isSubscribable } from "../../protocol/subject/subject.ts";
@@ -60,8 +60,8 @@ export interface RouteHost {
   /** Whether another server may connect with these credentials. "waits" means that the password check is
    *  still running, and that `from` is resumed when it finishes. */
   admits(login: RouteLogin, from: RouteSession): boolean | "waits";
-  /** Whether there is a route to this server that both ends use. */
-  hasRoute(serverId: string): boolean;
+  /** Whether there is a route to this box for the accounts of `slot`, and both ends use it. */
+  hasRoute(serverId: string, slot: PoolSlot): boolean;
   /** The other server has identified itself. Only one route to each server is kept, or one for each slot of a
    *  pool. Returns "duplicate" if another route to that server stays, and "waits" if the other end must
    *  decide which route stays. After "waits", the session is resumed if its route is the one that stays. */

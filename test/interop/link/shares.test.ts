@@ -5,7 +5,7 @@ import { expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
 import { LinkTap } from "../../lab/faults/link-tap.ts";
 import { narrow } from "../../lab/faults/packet-faults.ts";
-import { HAS_STAND_IN } from "../../lab/member.ts";
+import { HAS_STAND_IN, type JsonObject, type Kind } from "../../lab/member.ts";
 import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { testUnless } from "../../lab/skip.ts";
@@ -13,6 +13,7 @@ import { accountsOf } from "../../lab/topology/description.ts";
 import { describeWith } from "../../lab/topology/sides.ts";
 import { World } from "../../lab/topology/world.ts";
 import { allReach, collect, numbers, reaches, serve } from "../../lab/traffic/messages.ts";
+import { eventually } from "../../lab/wait.ts";
 import { Wan, whyNoWan } from "../../lab/wan/wan.ts";
 
 setDefaultTimeout(90_000);
@@ -41,6 +42,28 @@ async function expectCallsToOvertake(
   expect(flood.texts.map((text) => text.trimEnd())).toEqual(numbers(FLOOD_COUNT));
 }
 
+/** Starts two servers whose routes cross a slow link. A default pool has ONE and TWO on different routes. */
+async function slowCluster(nearKind: Kind, farKind: Kind, settings: JsonObject) {
+  await using started = new AsyncDisposableStack();
+  const port = freePort();
+  const tap = started.adopt(new LinkTap(port, SLOW), (each) => each.close());
+  const world = started.use(new World());
+  const advertise = `127.0.0.1:${tap.port}`;
+  const run = (name: string, kind: Kind, keys: JsonObject) =>
+    world.run(name, kind, {
+      accounts: accountsOf(ACCOUNTS),
+      cluster: { name: "east", ...settings, ...keys },
+    });
+  await run("far", farKind, { listen: `127.0.0.1:${port}`, advertise });
+  const near = await run("near", nearKind, {
+    listen: `127.0.0.1:${freePort()}`,
+    routes: [`nats-route://${advertise}`],
+  });
+  const pairIn = async (account: string) =>
+    [await world.client("near", { account }), await world.client("far", { account })] as const;
+  return Object.assign(started.move(), { tap, near, pairIn });
+}
+
 describeWith("a flood on a slow link", ["isthmus", "2.15"], () => {
   if (HAS_STAND_IN) return; // A nats-server sends all messages in their order of arrival.
 
@@ -65,23 +88,31 @@ describeWith("a flood on a slow link", ["isthmus", "2.15"], () => {
   ] as const)(
     "to a server of the cluster (%s) does not delay another client in %s",
     async (kind, account) => {
-      await using world = new World();
-      const port = freePort();
-      const tap = new LinkTap(port, SLOW);
-      try {
-        // Without a pool, all accounts share the route to a nats-server too.
-        const common = { name: "east", pool_size: -1 };
-        const advertise = `127.0.0.1:${tap.port}`;
-        const far = { ...common, listen: `127.0.0.1:${port}`, advertise };
-        const near = { ...common, listen: `127.0.0.1:${freePort()}`, routes: [`nats-route://${advertise}`] };
-        await world.run("far", kind, { accounts: accountsOf(ACCOUNTS), cluster: far });
-        await world.run("near", "isthmus", { accounts: accountsOf(ACCOUNTS), cluster: near });
-        const pairIn = async (account: string) =>
-          [await world.client("near", { account }), await world.client("far", { account })] as const;
-        await expectCallsToOvertake(await pairIn("ONE"), await pairIn(account));
-      } finally {
-        tap.close();
-      }
+      // Without a pool, all accounts share one route.
+      await using cluster = await slowCluster("isthmus", kind, { pool_size: -1 });
+      await expectCallsToOvertake(await cluster.pairIn("ONE"), await cluster.pairIn(account));
+    },
+  );
+
+  test.each(["2.15", "isthmus"] as const)(
+    "to a server of the cluster (%s) closes only its own route of the pool during an outage",
+    async (kind) => {
+      await using cluster = await slowCluster(kind, kind, { write_deadline: "1s" });
+      const [[noisy, receiver], [quiet, listener]] = [
+        await cluster.pairIn("ONE"),
+        await cluster.pairIn("TWO"),
+      ];
+      const [, received] = [await collect(receiver, "flood"), await collect(listener, "quiet")];
+      await Promise.all([reaches(noisy, receiver), reaches(quiet, listener)]);
+      cluster.tap.stall("forth");
+      for (let count = 0; count < 200; count++) noisy.publish("flood", new Uint8Array(100_000));
+      await noisy.flush();
+      quiet.publish("quiet", "before");
+      await eventually(() => expect(cluster.near.log).toMatch(/connection closed: Slow Consumer/));
+      quiet.publish("quiet", "after");
+      cluster.tap.resume("forth");
+      await received.has(2);
+      expect(received.texts).toEqual(["before", "after"]);
     },
   );
 

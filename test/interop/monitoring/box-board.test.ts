@@ -53,14 +53,14 @@ describeUnless(whyAbsent("2.15") ?? whyNoIsthmus() ?? whyNo("promtool", PROMTOOL
       });
     // A box reviews its peers once a second, so it may know the edge server before it knows west's server.
     const knowsAll = [/^isthmus_edges\{.*"up"\} 1$/m, /^isthmus_servers\{region="west",state="up"\} 1$/m];
-    // A route is missing for a moment if a second dial replaces it.
-    const hasRoute = /^isthmus_connections\{kind="route"\} 1$/m;
+    // The pool has three routes, and the system account has a fourth.
+    const hasRoute = /^isthmus_connections\{kind="route"\} 4$/m;
     const [east1, east2] = [await scrape(0, ...knowsAll, hasRoute), await scrape(1, ...knowsAll, hasRoute)];
     const healthy = await board({ east1, east2 });
     expect(healthy).toMatchObject({
       Clients: { east1: 1, east2: 2 },
       "Edge servers": { "east up": 1, "east missing": 0, "east refused": 0, "at east1": 1, "at east2": 0 },
-      Routes: { east1: 1, east2: 1 },
+      Routes: { east1: 4, east2: 4 },
       "Missing servers": { east: 0, west: 0 },
       "Lost messages in the last hour": { "east1: lost in east": 0, "east2: unconfirmed in east": 0 },
       "Regions (1 = reached by the active server)": { "east → west": 1 },

@@ -395,11 +395,30 @@ describe("a route pool", () => {
     ]);
   });
 
-  test("two Isthmus servers use a single connection for all accounts", () => {
+  // ACC has the index 0 among 1 connection, 1 among 3, and 3 among 5.
+  test.each([
+    [0, 0],
+    [1, 1],
+    [5, 3],
+  ])("two boxes use the larger pool, or none: the other has %d, and ACC the index %d", (size, index) => {
     const server = new TestServer({ route });
-    const peer = from(server, { route_pool_size: undefined, isthmus: true });
-    server.client({ user: "b", pass: "b" }).send("SUB s 1");
-    expect(peer.received()).toContain("RS+ ACC2 s");
+    const peer = from(server, { route_pool_size: size, route_pool_idx: index, isthmus: true });
+    server.client({ user: "a", pass: "a" }).send("SUB s 1");
+    expect(peer.received()).toContain("RS+ ACC s");
+  });
+
+  test.each([0, 2, 4])("a box is missing for as long as connection %d of its pool is", (lost) => {
+    const server = new TestServer({ route });
+    const slots = [
+      ...[0, 1, 2].map((index) => ({ route_pool_idx: index, isthmus: true })),
+      ...["$SYS", "ACC2"].map((account) => ({ route_account: account, isthmus: true })),
+    ];
+    const states = () =>
+      server.core.knownServers.cluster.states(server.now + 60_000).map(({ state }) => state);
+    slots.map((slot) => from(server, slot))[lost]!.disconnect();
+    expect(states()).toEqual(["missing"]);
+    from(server, slots[lost]!);
+    expect(states()).toEqual(["up"]);
   });
 });
 

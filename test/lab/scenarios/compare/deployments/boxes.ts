@@ -6,12 +6,10 @@
 import { join } from "node:path";
 import { Authority } from "../../../certificates.ts";
 import { commandFor, type JsonObject, type Member } from "../../../member.ts";
-import { monitor } from "../../../monitoring/endpoints.ts";
 import { leafsLinked } from "../../../monitoring/leafz.ts";
 import { routesLinked } from "../../../monitoring/routez.ts";
 import { freePorts } from "../../../ports.ts";
 import { World } from "../../../topology/world.ts";
-import { until } from "../../../wait.ts";
 import { EDGE_OF, type PlannedFault, TENANTS } from "../plan.ts";
 import {
   accountKeys,
@@ -28,7 +26,7 @@ export class BoxClusterDeployment implements Deployment {
   readonly world = new World();
   readonly metaGroups = [];
 
-  constructor(private readonly setting: Setting) {
+  constructor(readonly setting: Setting) {
     const { plan, sites, isthmus } = setting;
     const authority = plan.hasTls ? new Authority(this.world.dir, "boxes") : null;
     const boxes = Object.entries(EDGE_OF).map(([region, edge]) => ({ region, edge, ports: freePorts() }));
@@ -81,10 +79,7 @@ export class BoxClusterDeployment implements Deployment {
 
   async linked(): Promise<void> {
     const boxes = Object.keys(EDGE_OF).flatMap((region) => this.servers(region));
-    const hasRoute = async (box: Member) =>
-      (await monitor<{ num_routes: number }>(box, "routez")).num_routes > 0;
-    for (const box of boxes) await until(`${box.name} has a route`, () => hasRoute(box), STEP_MILLIS);
-    if (this.setting.isthmus === null) await routesLinked(boxes);
+    await routesLinked(boxes, STEP_MILLIS);
     for (const [region, edge] of Object.entries(EDGE_OF))
       for (const account of TENANTS) {
         const [solicitors, acceptors] = [this.servers(edge), this.servers(region)];
