@@ -44,6 +44,8 @@ export interface RouteDialTarget {
   readonly url: ServerUrl;
   /** The host name for verifying the certificate. */
   readonly tlsName: string;
+  /** The IP address to dial instead of the URL's host, or "". */
+  readonly address: string;
   /** The addresses of the URL's host name that lead to this server itself, and are not dialed. */
   readonly ownAddresses: ReadonlySet<string>;
 }

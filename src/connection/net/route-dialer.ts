@@ -15,7 +15,7 @@ export function dialRoute(driver: Driver, remote: RouteDialTarget): void {
   );
   const { context } = driver.routeTls;
   const tls = context && { context, names: [remote.tlsName, url.host] as const };
-  attempt.connect(url, tls, DIAL_MILLIS, (socket) => {
+  attempt.connect({ host: remote.address || url.host, port: url.port }, tls, DIAL_MILLIS, (socket) => {
     attempt.succeed();
     const { data: link } = socket;
     if (context !== null) link.tls = context.detailsOf(socket);

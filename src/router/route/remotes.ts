@@ -27,6 +27,9 @@ export class RouteRemote extends Remote<RouteSession, "joined" | "itself"> imple
   readonly name: string;
   /** The host name for verifying the server's certificate. */
   tlsName = "";
+  /** For the rest of a pool, the IP address of its first connection, or else "". The URL's host name may also
+   *  have the addresses of other servers, which would each get a part of the pool. */
+  address = "";
   /** The id of the server that answered last, or "" if none has answered. */
   serverId = "";
   /** The number of dials in a row that have not reached the server's INFO. Only these use up the retries. */
@@ -94,7 +97,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
     if (remote === undefined) return;
     remote.serverId = session.peer.serverId;
     remote.unanswered = 0;
-    this.#addPool(remote, session.share.size);
+    this.#addPool(remote, session);
   }
 
   /** Call it when the other server has accepted our login. Only that ends an outage. */
@@ -118,7 +121,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
       remote.unanswered = 0;
       if (serverId === "") return this.#foundItself(remote, session.remote.ip, now);
       remote.enter("joined");
-      return this.#addPool(remote, share.size);
+      return this.#addPool(remote, session);
     }
     if (session.isAccepted) return this.#waitAfterLoss(remote, now);
     remote.lastError = lastError || reason;
@@ -183,14 +186,15 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
 
   /** Adds remotes for the rest of the pool once its first connection is up. If one of these connections
    *  already exists, the other server closes ours as a duplicate. */
-  #addPool(first: Solicited, poolSize: number): void {
-    if (poolSize === 0 || first.slot !== 0) return;
-    const indexes = Array.from({ length: poolSize - 1 }, (_, index) => index + 1);
-    for (const slot of [...indexes, ...this.#options.dedicated]) this.#add({ ...first, slot });
+  #addPool(first: Solicited, { share, remote }: RouteSession): void {
+    if (share.size === 0 || first.slot !== 0) return;
+    const indexes = Array.from({ length: share.size - 1 }, (_, index) => index + 1);
+    for (const slot of [...indexes, ...this.#options.dedicated]) this.#add({ ...first, slot }, remote.ip);
   }
 
-  #add(solicited: Solicited): void {
+  #add(solicited: Solicited, address = ""): void {
     const remote = new RouteRemote(solicited);
+    remote.address = address;
     if (!this.all.has(remote.name)) this.all.set(remote.name, remote);
   }
 
