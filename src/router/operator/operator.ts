@@ -84,6 +84,9 @@ export class Operator {
   readonly #receivedAt = new Map<string, Millis>();
   /** Public keys of the local accounts. */
   readonly #known = new Set<string>();
+  /** The accounts that were needed while no other resolver could be asked. Lookups use the system account's
+   *  route, which connects later than the first route of a pool. */
+  readonly #postponed = new Set<string>();
   /** The JWTs that were preloaded at startup or by the last reload, each with its account's public key. */
   #preloaded: ReadonlyMap<string, string> = new Map();
   /** The expiry of each account that has one, in milliseconds since 1970. */
@@ -226,7 +229,9 @@ export class Operator {
   /** Fetches the account if it is unknown. Called when another server of this cluster has interest in it:
    *  regions may send its messages to any of our servers, so this one must know it too. */
   needed(key: string): void {
-    if (!this.#isMissing(key) && this.#claims(key) === null) this.#startFetch(key);
+    if (this.#isMissing(key) || this.#claims(key) !== null) return;
+    if (this.#canFetch(key)) this.#startFetch(key);
+    else if (isPublicKey(key, "account") && this.#postponed.size < MISSING_MAX) this.#postponed.add(key);
   }
 
   /** Whether this server may connect to a hub in this account. The system account needs no JWT, because
@@ -301,6 +306,11 @@ export class Operator {
     this.#imports.tick();
     if (this.#hubs.hasNew()) this.resolver.catchUp(now);
     this.resolver.tick(now);
+    for (const key of this.#postponed) {
+      if (!this.#canFetch(key)) break;
+      this.#postponed.delete(key);
+      this.needed(key);
+    }
     if (now >= this.#bootstrapAt) {
       this.#bootstrapAt = now + BOOTSTRAP_MILLIS;
       this.#startFetch(this.#trust.systemAccount!);

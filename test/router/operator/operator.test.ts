@@ -841,6 +841,14 @@ describe("an account that must be fetched", () => {
     expect(peer.received()).toEqual([`RMSG ${key} a 2`, "hi"]);
   });
 
+  test("is looked up once the system account's route has followed the one with its interest", () => {
+    const [server, key] = [serverOf([], { directory: FULL, route: {} }), publicKey(createAccount())];
+    const peer = server.route("B");
+    peer.send(`RS+ ${key} a`, `RS+ ${SYSTEM} $SYS.REQ.ACCOUNT.*.CLAIMS.LOOKUP`);
+    server.wait(1_000);
+    expect(peer.received().join()).toContain(`$SYS.REQ.ACCOUNT.${key}.CLAIMS.LOOKUP`);
+  });
+
   test("delays a leaf node too", async () => {
     const [red, bob] = await accountAndUser();
     const server = serverOf([], { fetchesAccounts: true });
