@@ -42,7 +42,7 @@ export class Routes implements RouteHost, RouteTable {
     /** The options of routes, or null if this server is alone in its cluster. */
     public options: RouteOptions | null,
   ) {
-    this.remotes = new RouteRemotes(core.environment, options);
+    this.remotes = new RouteRemotes(core.environment, options, (id) => this.isConnected(id));
     this.gossip = new ClusterGossip(core, this);
     this.#poolCheck = new PoolCheck(core, this);
   }

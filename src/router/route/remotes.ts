@@ -62,6 +62,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
   constructor(
     private readonly environment: RemotesEnvironment & { dialRoute(remote: RouteRemote): void },
     options: RouteOptions | null,
+    private readonly isConnected: (serverId: string) => boolean,
   ) {
     super(environment);
     this.reconfigure(options);
@@ -148,7 +149,9 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
     const { name, isExplicit } = remote;
     const { connectRetries, connectBackoff } = this.#options;
     remote.failed(this.log, `Error trying to connect to route "${name}"`, { kind: "route", peer: name }, now);
-    if (!isExplicit && !hasAnswered && ++remote.unanswered > connectRetries) this.all.delete(name);
+    // A server with a part of its pool is still running, and no other server would introduce it again.
+    const isRunning = hasAnswered || remote.slot !== 0 || this.isConnected(remote.serverId);
+    if (!isExplicit && !isRunning && ++remote.unanswered > connectRetries) this.all.delete(name);
     else this.wait(remote, now + this.pauseAfter(remote, connectBackoff));
   }
 

@@ -2,6 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { hash6 } from "../../../src/lib/digest.ts";
+import { REFUSED_DIAL } from "../../support/dial-failure.ts";
 import { BytePeer } from "../../support/leaf-peer.ts";
 import { routeInfoOf, SERVER_ID, SERVER_NAME, TestServer } from "../../support/test-server.ts";
 
@@ -393,6 +394,24 @@ describe("a route pool", () => {
       ["NC", "$SYS"],
       ["NC", "ACC2"],
     ]);
+  });
+
+  test.each([0, 1])("connection %d to a learned server is dialed for as long as another is open", (lost) => {
+    const server = new TestServer({ route });
+    server.core.start(server.now);
+    server.route("C").send(INFO({ ip: "nats-route://b:6222/" }));
+    const pool = [0, 1].map(() => {
+      const peer = server.rawRoute(server.routeDials.shift()!);
+      peer.send(INFO({ route_pool_size: 3 }), "PING");
+      server.wait(0);
+      return peer;
+    });
+    server.routeDials.length = 0;
+    pool[lost]!.disconnect();
+    server.wait(200);
+    server.core.routes.dialFailed(server.routeDials.shift()!, REFUSED_DIAL, server.now);
+    server.wait(1_200);
+    expect(server.routeDials.map(({ slot }) => slot)).toEqual([lost]);
   });
 
   // ACC has the index 0 among 1 connection, 1 among 3, and 3 among 5.
