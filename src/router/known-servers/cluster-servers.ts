@@ -65,11 +65,18 @@ export class ClusterServers {
   constructor(private readonly core: Cluster) {}
 
   /** Call it when the login of a route has succeeded, and its pool is complete. */
-  joined({ peer, remote, solicited }: RouteSession): void {
+  joined(route: RouteSession): void {
+    const { peer, solicited } = route;
     if (this.#entries.some(({ id, since }) => id === peer.serverId && since === null)) return;
-    const host = peer.url === "" ? (solicited?.url.host ?? remote.ip) : peer.host;
     const learned = solicited instanceof RouteRemote && !solicited.isExplicit && { learned: solicited };
-    this.#add(peer, { address: authority(host, peer.port), since: null, ...learned });
+    this.#add(peer, { address: listenerOf(route), since: null, ...learned });
+  }
+
+  /** Like joined(), for a pool that is incomplete. A new server is absent until the rest has connected. */
+  joining(route: RouteSession, now: Millis): void {
+    const [{ peer }, name] = [route, ownNameOf(route.peer)];
+    if (!this.#entries.some((entry) => entry.id === peer.serverId || (name !== "" && entry.name === name)))
+      this.#add(peer, { address: listenerOf(route), since: now });
   }
 
   /** Call it when we dial a server that another one has introduced. It is absent until it has joined. */
@@ -256,6 +263,10 @@ export class ClusterServers {
         !this.#entries.some((entry) => entry.url === remote.server || leadsTo(remote, entry)),
     );
   }
+}
+
+function listenerOf({ peer, remote, solicited }: RouteSession): string {
+  return authority(peer.url === "" ? (solicited?.url.host ?? remote.ip) : peer.host, peer.port);
 }
 
 function leadsTo({ serverId, server }: RouteRemote, { id, address }: Entry): boolean {

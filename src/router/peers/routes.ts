@@ -186,7 +186,7 @@ export class Routes implements RouteHost, RouteTable {
     const whose = typeof slot === "string" ? ` for account "${slot}"` : "";
     const line = `${name} - Route to server "${serverName}" (${serverId}) registered${whose}`;
     this.core.environment.log.info(line, { ...fields, peer: serverName });
-    if (session.solicited === null) this.#joined(session);
+    if (session.solicited === null) this.#joined(session, now);
     // The connections of a pool have no common order, so each gets what must precede its messages.
     if (session.peer.isIsthmus && this.core.hasGateways)
       session.egress.text(routeReplyKeyLine(this.options!.identity.serverId, this.core.replyKeys.own));
@@ -200,11 +200,13 @@ export class Routes implements RouteHost, RouteTable {
 
   routeAccepted(session: RouteSession, now: Millis): void {
     this.remotes.accepted(session, now);
-    this.#joined(session);
+    this.#joined(session, now);
   }
 
-  #joined(session: RouteSession): void {
-    if (this.isComplete(session.peer.serverId)) this.core.knownServers.cluster.joined(session);
+  #joined(session: RouteSession, now: Millis): void {
+    const { cluster } = this.core.knownServers;
+    if (this.isComplete(session.peer.serverId)) cluster.joined(session);
+    else cluster.joining(session, now);
   }
 
   isConnected(serverId: string): boolean {

@@ -434,7 +434,9 @@ describe("a route pool", () => {
     ];
     const states = () =>
       server.core.knownServers.cluster.states(server.now + 60_000).map(({ state }) => state);
-    slots.map((slot) => from(server, slot))[lost]!.disconnect();
+    for (const slot of slots.toSpliced(lost, 1)) from(server, slot);
+    expect(states()).toEqual(["missing"]);
+    from(server, slots[lost]!).disconnect();
     expect(states()).toEqual(["missing"]);
     from(server, slots[lost]!);
     expect(states()).toEqual(["up"]);
