@@ -309,8 +309,8 @@ export class TestServer {
   }
 
   /** Another server of the cluster after the handshake, which has read all interest sent to it. */
-  route(name: string, info: object = {}): Peer<RouteSession> {
-    const peer = this.rawRoute();
+  route(name: string, info: object = {}, remote: RouteRemote | null = null): Peer<RouteSession> {
+    const peer = this.rawRoute(remote);
     peer.received();
     peer.send(`CONNECT ${JSON.stringify({ name: `N${name}`, cluster: "A" })}`, routeInfoOf(name, info));
     peer.received();

@@ -24,7 +24,7 @@ const STALE_REPORT_MILLIS: Millis = 15_000;
 interface Cluster {
   readonly options: { readonly client: { readonly serverId: string } };
   readonly gateways: GatewayState | null;
-  readonly routes: Pick<Routes, "servers" | "isComplete">;
+  readonly routes: Pick<Routes, "servers" | "hasPool">;
   now(): Millis;
 }
 
@@ -103,7 +103,7 @@ export class ClusterLinks {
     for (const name of gateways === null ? [] : dialedGateways(gateways))
       own.set(hash6(regionOf(name)) + hash6(name), `region ${name}`);
     own.set(hash6(OWN_CLUSTER) + hash6(options.client.serverId), "this server");
-    for (const { peer } of routes.servers.filter((route) => routes.isComplete(route.peer.serverId)))
+    for (const { peer } of routes.servers.filter((route) => routes.hasPool(route.peer.serverId)))
       own.set(hash6(OWN_CLUSTER) + hash6(peer.serverId), `"${peer.serverName}"`);
     return own;
   }

@@ -49,7 +49,7 @@ export interface ClusterServer extends ServerState {
 }
 
 interface Cluster {
-  readonly routes: Pick<Routes, "remotes" | "options" | "isComplete" | "servers">;
+  readonly routes: Pick<Routes, "remotes" | "options" | "hasPool" | "servers">;
   readonly gateways: GatewayState | null;
   readonly startedAt: Millis;
 }
@@ -234,7 +234,7 @@ export class ClusterServers {
   get unreached(): RouteRemote[] {
     return this.#ofOthers.filter(
       (remote) =>
-        !this.core.routes.isComplete(remote.serverId) &&
+        !this.core.routes.hasPool(remote.serverId) &&
         (remote.ownAddresses.size === 0 || remote.outage.attempts > 0) &&
         !this.#entries.some((entry) => entry.since === null && leadsTo(remote, entry)),
     );

@@ -205,7 +205,7 @@ export class Routes implements RouteHost, RouteTable {
 
   #joined(session: RouteSession, now: Millis): void {
     const { cluster } = this.core.knownServers;
-    if (this.isComplete(session.peer.serverId)) cluster.joined(session);
+    if (this.#isComplete(session.peer.serverId)) cluster.joined(session);
     else cluster.joining(session, now);
   }
 
@@ -213,15 +213,22 @@ export class Routes implements RouteHost, RouteTable {
     return this.#poolTo(serverId).length > 0;
   }
 
-  /** Whether no connection of the pool to this server is missing. A nats-server's dedicated routes do not
-   *  count, because it refuses those of accounts that it has not loaded. */
-  isComplete(serverId: string): boolean {
+  /** Whether all numbered connections to this server are up. Readiness and drains ask for no more, because
+   *  the dedicated routes are missing during a rolling change of `system_account` or `cluster.accounts`. */
+  hasPool(serverId: string): boolean {
     const pool = this.#poolTo(serverId);
-    if (pool.length === 0) return false;
+    const numbered = pool.filter(({ share }) => typeof share.slot === "number");
+    return numbered.length > 0 && numbered.length >= numbered[0]!.share.size;
+  }
+
+  /** Whether no connection to this server is missing. A nats-server's dedicated routes do not count, because
+   *  it refuses those of accounts that it has not loaded. */
+  #isComplete(serverId: string): boolean {
+    if (!this.hasPool(serverId)) return false;
+    const pool = this.#poolTo(serverId);
     const { share, peer, options } = pool[0]!;
-    const needed: PoolSlot[] = Array.from({ length: share.size }, (_, index) => index);
-    if (share.size > 0 && peer.isIsthmus) needed.push(...options.dedicated);
-    return needed.every((slot) => pool.some((route) => route.share.slot === slot));
+    if (share.size === 0 || !peer.isIsthmus) return true;
+    return options.dedicated.isSubsetOf(new Set(pool.map((route) => route.share.slot)));
   }
 
   #poolTo(serverId: string): RouteSession[] {
@@ -305,7 +312,7 @@ export class Routes implements RouteHost, RouteTable {
     this.#waiting.delete(session);
     const isServed = [...this.ready, ...this.#waiting].some((other) => isSame(other, session));
     this.core.knownServers.peers.routeEnded(session);
-    if (ready && !this.isComplete(serverId)) this.core.knownServers.cluster.left(session, now);
+    if (ready && !this.#isComplete(serverId)) this.core.knownServers.cluster.left(session, now);
     if (ready && !this.isConnected(serverId)) this.gossip.addressesChanged(session.peer.addresses, now);
     this.remotes.ended(session, reason, isServed, now);
     this.remotes.tick(now);

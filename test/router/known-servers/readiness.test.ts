@@ -81,6 +81,14 @@ describe("the readiness of a box", () => {
     expect(one.core.readiness.missing()).toBeNull();
   });
 
+  test("does not need a dedicated route, which a box lacks until a rolling update has reached it", () => {
+    const route = { urls: [url("gw-2", 6222)], poolSize: 1, dedicated: new Set(["ACC"]) };
+    const [one, two] = [new Box("gw-1", { ...WITH_B, route }), new Box("gw-2", { route: { poolSize: 1 } })];
+    one.dialB(["n1.b"]);
+    one.join(two, { route_pool_size: 1 }, one.routeDials[0]).send("PING");
+    expect(readiness(one)).toEqual([null, null]);
+  });
+
   test("does not need a region or a box that is down for another box too", () => {
     const [one, two] = boxes(3);
     one.join(two);

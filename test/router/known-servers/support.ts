@@ -10,6 +10,7 @@ import { keyOfEntry } from "../../../src/monitoring/status/problems/all-regions.
 import { problemsOfServer } from "../../../src/monitoring/status/problems/problems.ts";
 import { ReportSender } from "../../../src/monitoring/status/problems/report-sender.ts";
 import type { GatewayOutbound } from "../../../src/router/gateway/outbound.ts";
+import type { RouteRemote } from "../../../src/router/route/remotes.ts";
 import type { RouteSession } from "../../../src/router/route/session.ts";
 import { RUNNING } from "../../monitoring/support.ts";
 import { DEFAULT_ROUTE } from "../../support/default-options.ts";
@@ -58,13 +59,17 @@ export class Box extends TestServer {
   }
 
   /** Opens a route to another box, which carries only their lists and reports. Returns this end of it. */
-  join(other: Box): Peer<RouteSession> {
+  join(other: Box, info: object = {}, remote: RouteRemote | null = null): Peer<RouteSession> {
     const infoOf = ({ name }: Box) => ({
       isthmus: true,
       gateway_url: `${name}:7222`,
       ip: `nats-route://${name}`,
+      ...info,
     });
-    const [here, there] = [this.route(other.name, infoOf(other)), other.route(this.name, infoOf(this))];
+    const [here, there] = [
+      this.route(other.name, infoOf(other), remote),
+      other.route(this.name, infoOf(this)),
+    ];
     this.#routes.push({ other, here, there });
     other.#routes.push({ other: this, here: there, there: here });
     // route() has discarded the first list of regions.
