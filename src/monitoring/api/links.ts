@@ -360,7 +360,8 @@ export function routeLinks(
       facts: [["Host", host]],
     }),
   );
-  return [...up, ...down];
+  // A server with only a part of its pool is in both lists.
+  return [...up.filter(({ name }) => !missing.some((server) => server.name === name)), ...down];
 }
 
 /** Combines all route connections to one server into one link. */

@@ -297,7 +297,8 @@ test("routes are links, and so are servers of the cluster that /statusz lists as
   const problems = [{ about: "east-3", reason: "Dial Failed; refused" } as RegionProblem];
   // This route keeps failing, but its server was dismissed.
   const remotes = [{ url: "10.0.0.4:6222", configured: true, state: "waiting", reason: "Dial Failed" }];
-  const routez = { routes: [route], remotes } as unknown as Routez;
+  // east-3 has a part of its pool.
+  const routez = { routes: [route, { ...route, remote_name: "east-3" }], remotes } as unknown as Routez;
   const links = routeLinks(routez, { regions: [{ name: "east", link: "own", servers }], problems });
   expect(links).toMatchObject([
     { name: "east-2", state: "up", rttMillis: 1, out: { messages: 7, bytes: 70 } },
