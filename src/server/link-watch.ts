@@ -125,8 +125,9 @@ export class LinkWatch {
     const isBrief = !this.#sessions.has(session);
     const link = this.#watched(session, now)?.link;
     if (link === undefined) return;
-    // The session has logged in and ended between two checks.
-    if (isBrief) link.health.up(now);
+    // The session has logged in and ended between two checks. If it began before the present interruption, it
+    // belongs to the pool that was interrupted.
+    if (isBrief && session.startedAt >= link.health.downSince) link.health.up(now);
     link.health.down({ reason, why: peerText(session.lastError) }, now);
     link.seenAt = now;
     link.isSilent = false;

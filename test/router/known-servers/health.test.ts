@@ -73,6 +73,14 @@ describe.each(LINKS)("the link of %s", (kind, options, connect, text) => {
   });
 });
 
+test("a pool that closes right after its login is interrupted once, and not once for each connection", () => {
+  const box = new Box("gw-1", { ...ALONE, route: { poolSize: 6 } });
+  const pool = [0, 1, 2, 3, 4, 5].map((at) => box.route("gw-2", { route_pool_size: 6, route_pool_idx: at }));
+  box.now += 10;
+  for (const route of pool) route.disconnect();
+  expect(box.problems).toEqual([]);
+});
+
 test("an unstable link that then stays down is listed only as an outage", () => {
   const box = new Box("gw-1", { ...ALONE, leaf: { remotes: [{}] } });
   for (let round = 0; round < 7; round++) {
