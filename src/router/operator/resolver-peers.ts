@@ -34,6 +34,8 @@ export class SystemPeers implements ResolverPeers {
   }
 
   request(subject: string, payload: Uint8Array, onReply: OnReply): void {
+    // Consecutive requests with the same callback share a reply subject, and so count once towards OPEN_MAX.
+    // A cache that catches up requests all its accounts at once, and would otherwise drop its first requests.
     if (this.#open.get(`${this.#inbox}.${this.#requestCount}`) !== onReply) this.#requestCount++;
     const reply = `${this.#inbox}.${this.#requestCount}`;
     this.#open.set(reply, onReply);
