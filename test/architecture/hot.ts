@@ -19,7 +19,7 @@ const ALLOCATIONS: Readonly<Record<string, RegExp>> = {
   spread: /\.\.\./g,
   iterator: /\bfor \((?:const|let) [^;]*? (?:of|in) /g,
   string: /\$\{|" \+|\+=? "|\b(?:String|textOf)\(/g,
-  copy: new RegExp(String.raw`\.(?:${CREATING_METHODS})\(|\b(?:bytesOf|grown)\(`, "g"),
+  copy: new RegExp(String.raw`\.(?:${CREATING_METHODS})\(|\b(?:bytesOf|grown|newViews?|viewAs)\(`, "g"),
   "built-in": /\b(?:\w*Array|Buffer|Object|JSON)\.\w+\(/g,
 };
 

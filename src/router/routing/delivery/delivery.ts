@@ -64,6 +64,9 @@ export class Deliverer {
   /** Whether each restricted client may get the current message's stored subject. A client can have any
    *  number of subscriptions, and one check can take thousands of rules. */
   readonly #storedVerdicts = new Map<SubscribeFilter, boolean>();
+  /** These views are reused for each receiver, because a writer does not keep the view that it is given. */
+  readonly #unprefixedView = newView();
+  readonly #rewrittenView = newView();
   #listed = new Uint8Array(NAMES_BYTES);
   #writer: MessageWriter;
 
@@ -259,7 +262,7 @@ export class Deliverer {
         const isUnprefixed =
           replyPath !== null &&
           (replyPath.leaf !== 0 || (replyPath.isGuarded === true && !target.session.peer.isIsthmus));
-        const seen = isUnprefixed ? unprefixed(view, target, replyPath) : view;
+        const seen = isUnprefixed ? this.#unprefixed(view, target, replyPath) : view;
         this.#writer.toRoute(checked, viewIn(checked, frame, seen), target, origin);
         count++;
       }
@@ -294,11 +297,11 @@ export class Deliverer {
         const isUnprefixed =
           replyPath !== null &&
           (!target.session.peer.isSpoke || replyPath.isGuarded === true || mustShowAck(frame, replyPath));
-        const seen = viewIn(checked, frame, isUnprefixed ? unprefixed(view, target, replyPath) : view);
+        const seen = viewIn(checked, frame, isUnprefixed ? this.#unprefixed(view, target, replyPath) : view);
         const sent = this.#requestInfo.sent(checked, seen, target.session);
         this.#writer.toLeaf(
           sent,
-          sent === checked ? seen : viewOf(newView(), sent, sent.subjectFrom),
+          sent === checked ? seen : viewOf(this.#rewrittenView, sent, sent.subjectFrom),
           target,
         );
         count++;
@@ -306,6 +309,21 @@ export class Deliverer {
       target.chosenBytes = 0;
     }
     return count;
+  }
+
+  /** @hot Subscribes to the reply at the leaf node or route, so that the response comes back here. Returns a
+   *  view whose reply has no routing prefix, which is valid until the next call. */
+  #unprefixed(view: MessageView, { session }: LeafTarget | RouteTarget, replyPath: ReplyPath): MessageView {
+    // Allocates only for a request with a routing prefix, whose reply must be kept until the response.
+    session.expectResponse(replyPath);
+    const unprefixed = this.#unprefixedView;
+    unprefixed.subjectBuf = view.subjectBuf;
+    unprefixed.subjectFrom = view.subjectFrom;
+    unprefixed.subjectTo = view.subjectTo;
+    unprefixed.replyFrom = view.replyFrom + replyPath.prefixBytes;
+    unprefixed.replyTo = view.replyTo;
+    unprefixed.gateway = view.gateway;
+    return unprefixed;
   }
 
   /** @hot Delivers to remote clusters, and returns how many there were. Unless `prefixes` is null, the reply
@@ -332,7 +350,7 @@ export class Deliverer {
       const queues = target.queues ?? NOTHING;
       const seen = viewIn(checked, frame, forServers);
       const sent = this.#regionRequestInfo.sent(checked, seen, target);
-      const view = sent === checked ? seen : viewOf(newView(), sent, sent.subjectFrom);
+      const view = sent === checked ? seen : viewOf(this.#rewrittenView, sent, sent.subjectFrom);
       if (!listed || rangeEquals(frame.buf, frame.queuesFrom, frame.queuesTo, queues)) {
         this.#writer.toGateway(sent, view, target, prefix, queues, queues.length);
         continue;
@@ -382,17 +400,6 @@ function isDenied({ session, state }: GatewayTarget, frame: Frame, meter: Traffi
   state.ruleHits = state.ruleHits.with(rule, 1);
   meter?.count(Crossing.DeniedOutbound, session.gateway, state.account, frame, 1);
   return true;
-}
-
-/** Subscribes to the reply at the leaf node or route, so that the response comes back here. Returns a view
- *  whose reply has no routing prefix. */
-function unprefixed(
-  view: MessageView,
-  { session }: LeafTarget | RouteTarget,
-  replyPath: ReplyPath,
-): MessageView {
-  session.expectResponse(replyPath);
-  return { ...view, replyFrom: view.replyFrom + replyPath.prefixBytes };
 }
 
 /** True if the message is an echo: a response that came from this leaf node, and that the requester's
