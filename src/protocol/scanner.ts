@@ -9,6 +9,7 @@
 
 import type { Arena } from "../lib/arena.ts";
 import { CR, isBlank, LF, SP } from "../lib/ascii.ts";
+import { assert } from "../lib/assert.ts";
 import { copyBytes, freeBytes } from "../lib/bytes.ts";
 import { SERVER_LINE_BYTES } from "../lib/limits.ts";
 import type { FaultName } from "./fault.ts";
@@ -384,6 +385,7 @@ export abstract class Scanner {
       if (kept !== this.#rest) this.#freeLargeRest();
       this.#rest = kept;
     }
+    assert(total <= this.buf.length, "an incomplete frame fits in its buffer");
     this.#append(wanted);
     if (total === this.#need) this.#need = 0;
     return wanted > 0;

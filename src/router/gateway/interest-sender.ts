@@ -6,6 +6,7 @@ import { AdvertisedParts, type AdvertisedPattern } from "../../access/border/adv
 import type { SubjectRules } from "../../access/border/rules.ts";
 import type { SessionCore } from "../../connection/session/core.ts";
 import type { Cursor } from "../../interest/store.ts";
+import { assert } from "../../lib/assert.ts";
 import { latin1TextOf } from "../../lib/bytes.ts";
 import { SNAPSHOT_SLICE_BYTES } from "../../lib/limits.ts";
 import type { CommandWriter } from "../../protocol/gateway-writer.ts";
@@ -175,7 +176,10 @@ export class GatewayInterestSender extends PacedInterestSender<GatewaySnapshot> 
 
   protected override finished({ account, content, review }: GatewaySnapshot): void {
     if (content === "allowed") review!.hasAdvertised = true;
-    if (content === "denied" && review === this.#reviews.get(account)) this.#reviews.delete(account);
+    if (content === "denied" && review === this.#reviews.get(account)) {
+      assert(review!.hasAdvertised, "a review advertises the new interest before it withdraws the old");
+      this.#reviews.delete(account);
+    }
     if (content === "plain") this.onSnapshotSent(account);
   }
 

@@ -2,6 +2,7 @@
 // each buffer that it writes to. It returns the blocks before any other code writes to those buffers.
 
 import type { Session } from "../../../connection/session/session.ts";
+import { assert } from "../../../lib/assert.ts";
 import type { Millis } from "../../../lib/clock.ts";
 import { Count } from "../../../lib/counters.ts";
 import { LARGE_BLOCK_BYTES } from "../../../lib/limits.ts";
@@ -33,6 +34,7 @@ export class OutputBuffers {
     if (number === undefined) {
       number = this.#free.pop() ?? this.#sessions.length;
       if (number >= OUTPUT_COUNT) return 0;
+      assert(this.#sessions[number] === undefined, "an output buffer record belongs to one session");
       this.#sessions[number] = session;
       this.#numbers.set(session, number);
     }

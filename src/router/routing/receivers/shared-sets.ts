@@ -8,6 +8,7 @@
 import { InterestKind } from "../../../connection/session/kind.ts";
 import { type Generations, inboxEnd } from "../../../interest/generation.ts";
 import type { InterestStore, MatchList } from "../../../interest/store.ts";
+import { assert } from "../../../lib/assert.ts";
 import { HASH_PRIME } from "../../../lib/hash.ts";
 import { CACHED_GROUPS_MAX } from "../../../lib/limits.ts";
 import { hasWildcard } from "../../../protocol/subject/subject.ts";
@@ -68,6 +69,7 @@ export class SharedSets {
    *  the subject, because it uses the signature that find() computed. */
   put(account: number, set: TargetSet): void {
     if (this.#length === 0) return;
+    assert(this.#signature[0] === account, "a set is shared only within its own account");
     if (this.#sets.size >= SIGNATURES_MAX || this.#weight + set.weight > CACHED_GROUPS_MAX) {
       this.#sets.clear();
       this.#weight = 0;
