@@ -33,9 +33,9 @@ import { canReplace, tunnelField } from "./lines/extensions.ts";
 import { lineOf } from "./lines/known-fields.ts";
 import { ConnectionHealth } from "./relay/interest-cache.ts";
 import { QueueMonitor } from "./relay/queue-monitor.ts";
-import { Relay, type RelayContext } from "./relay/relay.ts";
+import { Relay, type RelayCore } from "./relay/relay.ts";
 import {
-  type AcceptedContext,
+  type AcceptedCore,
   AcceptedSession,
   type LoggedInSession,
   type LoginListener,
@@ -59,7 +59,7 @@ const RETURN_PATH_MILLIS: Millis = 2_000;
 const STALE_SERVERS_MAX = 32;
 
 /** What a connection needs from its tunnel, in addition to what its accepted socket and its relay need. */
-interface ConnectionContext extends AcceptedContext, RelayContext {
+interface ConnectionCore extends AcceptedCore, RelayCore {
   readonly connections: ReadonlySet<AdmittedConnection>;
   readonly cluster: Destination;
   readonly regions: ReadonlyMap<string, Destination>;
@@ -126,7 +126,7 @@ export class TunnelConnection {
   #consumersResumeAt: Millis = NEVER;
 
   constructor(
-    readonly tunnel: ConnectionContext,
+    readonly tunnel: ConnectionCore,
     readonly direction: "outbound" | "inbound",
     readonly destination: Destination,
     socket: Connection,

@@ -12,7 +12,7 @@ import { isSameSecret } from "../lib/digest.ts";
 import { REDIAL_MILLIS } from "../lib/limits.ts";
 import type { Connect } from "../protocol/connect.ts";
 import { type Fields, membersOf, TUNNEL_FIELD, text } from "../protocol/documents.ts";
-import type { TunnelContext } from "./base/core.ts";
+import type { TunnelPartCore } from "./base/core.ts";
 import type { AdmittedConnection } from "./connection.ts";
 import type { Destination } from "./dialing/destination.ts";
 import { Dial } from "./dialing/dial.ts";
@@ -22,14 +22,14 @@ import type { DialedSession } from "./sockets/dialed-session.ts";
 /** The CONNECT field that carries a redial notice. */
 const REDIAL_FIELD = "isthmus_redial";
 
-interface RedialContext extends TunnelContext {
+interface RedialCore extends TunnelPartCore {
   readonly cluster: Destination;
   connectionsOf(region: string, direction: AdmittedConnection["direction"]): AdmittedConnection[];
 }
 
 /** Closes the older connections that the new `connection` replaces, here and at the region's other tunnels.
  *  Call it when the dialer has sent its INFO. */
-export function endEarlierConnections(tunnel: RedialContext, connection: AdmittedConnection): void {
+export function endEarlierConnections(tunnel: RedialCore, connection: AdmittedConnection): void {
   const { accepted, region, direction } = connection;
   const { asked } = accepted.login;
   const server = { server: asked.name, name: accepted.serverName };
@@ -41,7 +41,7 @@ export function endEarlierConnections(tunnel: RedialContext, connection: Admitte
 /** Sends a redial notice to every tunnel of this region, without waiting for an answer. It logs in with the
  *  new connection's credentials if all regions share them, because our own password may be stored as a hash.
  *  If that connection's region has a login of its own, it uses our credentials instead. */
-function notifyTunnels({ options, cluster }: RedialContext, redial: object, asked: Connect): void {
+function notifyTunnels({ options, cluster }: RedialCore, redial: object, asked: Connect): void {
   if (options.hop !== null || options.ownUrls.length < 2) return;
   const mine = options.logins.has(asked.gateway) ? options : { user: asked.user, password: asked.pass };
   const events = { greeted: (session: DialedSession) => session.close("Client Closed"), failed() {} };
@@ -55,7 +55,7 @@ function notifyTunnels({ options, cluster }: RedialContext, redial: object, aske
 
 /** Closes the connections that another tunnel's redial notice replaces. Call it once the notice's login has
  *  been accepted. */
-export function redialAnnounced(tunnel: RedialContext, connect: Fields, login: Connect, now: Millis): void {
+export function redialAnnounced(tunnel: RedialCore, connect: Fields, login: Connect, now: Millis): void {
   const redial = membersOf(connect.get(REDIAL_FIELD));
   if (redial === null || text(redial, "tunnel") === tunnel.options.identity.serverId) return;
   const direction = text(redial, "direction") === "outbound" ? "outbound" : "inbound";

@@ -4,7 +4,7 @@
 
 import { isSameSecret } from "../lib/digest.ts";
 import type { Fields } from "../protocol/documents.ts";
-import type { TunnelContext } from "./base/core.ts";
+import type { TunnelPartCore } from "./base/core.ts";
 import type { Destination } from "./dialing/destination.ts";
 import type { LocalRegion } from "./dialing/local-region.ts";
 import type { AcceptedSession, LoggedInSession } from "./sockets/accepted-session.ts";
@@ -22,7 +22,7 @@ const OPEN_REQUESTS_MAX = 32;
 /** Answers a request from a tunnel that has logged in as `region`. The promise must not reject. */
 export type Responder = (request: unknown, region: string) => Promise<Uint8Array>;
 
-interface RequestsContext extends TunnelContext {
+interface RequestsCore extends TunnelPartCore {
   readonly localRegion: Pick<LocalRegion, "server">;
   readonly cluster: Pick<Destination, "provenLogin">;
 }
@@ -35,7 +35,7 @@ export class SuperClusterRequests {
   /** The open sockets, oldest first, each with its peer's region and the number of unanswered requests. */
   readonly #sockets = new Map<AcceptedSession, { readonly region: string; unanswered: number }>();
 
-  constructor(private readonly tunnel: RequestsContext) {}
+  constructor(private readonly tunnel: RequestsCore) {}
 
   /** Registers a socket that has logged in with the purpose "ask". It is refused if its credentials cannot be
    *  verified. */

@@ -17,7 +17,7 @@ import { printableName } from "../lib/printable.ts";
 import { number, text } from "../protocol/documents.ts";
 import type { Frame } from "../protocol/frame.ts";
 import { Op } from "../protocol/op.ts";
-import type { TunnelContext } from "./base/core.ts";
+import type { TunnelPartCore } from "./base/core.ts";
 import { hopUrls, type LoopbackHop } from "./base/loopback.ts";
 import type { Destination } from "./dialing/destination.ts";
 import { Dial } from "./dialing/dial.ts";
@@ -50,7 +50,7 @@ const STATSZ = /^\$SYS\.SERVER\.\w+\.STATSZ$/;
 const STATSZ_BYTES_MAX = 256 * 1024;
 const LAST_OF_STATSZ = "Z".charCodeAt(0);
 
-interface ProbeContext extends TunnelContext {
+interface ProbeCore extends TunnelPartCore {
   readonly cluster: Destination;
   readonly regions: ReadonlyMap<string, Destination>;
   readonly directory: Pick<Directory, "learn" | "forgetExcept">;
@@ -76,7 +76,7 @@ export class ServerProbe {
   readonly #sessions = new Map<DialedSession, Millis>();
 
   constructor(
-    private readonly tunnel: ProbeContext,
+    private readonly tunnel: ProbeCore,
     private readonly hop: LoopbackHop,
   ) {
     this.#askedAt = tunnel.core.now();

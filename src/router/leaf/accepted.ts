@@ -26,7 +26,7 @@ import {
 } from "../../protocol/leaf-writer.ts";
 import { AcceptedHandshake, type AcceptedLeafHost } from "./accepted-handshake.ts";
 import type { LeafListenOptions } from "./options.ts";
-import { type LeafContext, LeafSession } from "./session.ts";
+import { LeafSession, type LeafSetup } from "./session.ts";
 
 const NONCE_CHARACTERS = 15;
 const EVERYTHING = { allow: null, deny: [] };
@@ -49,10 +49,10 @@ export class LeafAccepted extends LeafSession {
 
   constructor(
     connection: Connection,
-    context: LeafContext<AcceptedLeafHost>,
+    setup: LeafSetup<AcceptedLeafHost>,
     public options: LeafListenOptions,
   ) {
-    super(connection, context, { isSpoke: true });
+    super(connection, setup, { isSpoke: true });
     const { transport } = connection;
     this.certificate = transport.certificate;
     this.offersResumable = !transport.webSocket && this.host.offersResumable;

@@ -29,7 +29,7 @@ import { ImportRule } from "./import-rule.ts";
 import { leafUrlKey } from "./leaf-url.ts";
 import type { LeafRemoteOptions } from "./options.ts";
 import { type LeafInterestLine, removeStored, storedLine, storeInterest } from "./remote-interest.ts";
-import { type LeafContext, type LeafHost, LeafSession } from "./session.ts";
+import { type LeafHost, LeafSession, type LeafSetup } from "./session.ts";
 
 /** Bits for the kinds of interest that may be an echo: the cluster has learned the interest from the regions,
  *  and advertises it to us as its own. */
@@ -166,8 +166,8 @@ export abstract class HubSession extends LeafSession {
   /** The number of messages that had been written when the output was last empty. */
   #flushedMessages = 0;
 
-  constructor(connection: Connection, context: LeafContext<HubHost>, { remote, url }: LeafDialRequest) {
-    super(connection, context, { isSpoke: remote.options.hub, isolated: remote.options.isolate });
+  constructor(connection: Connection, setup: LeafSetup<HubHost>, { remote, url }: LeafDialRequest) {
+    super(connection, setup, { isSpoke: remote.options.hub, isolated: remote.options.isolate });
     this.entry = remote;
     this.options = remote.options;
     this.url = url;

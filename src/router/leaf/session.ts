@@ -85,7 +85,7 @@ const UNRESTRICTED = {
 };
 
 /** What a new session gets from the server. A later reload does not change its `identity` and `limits`. */
-export interface LeafContext<Host extends LeafHost = LeafHost> {
+export interface LeafSetup<Host extends LeafHost = LeafHost> {
   readonly core: SessionCore;
   readonly host: Host;
   readonly identity: LeafIdentity;
@@ -154,11 +154,7 @@ export abstract class LeafSession extends CompressibleSession {
   #peer: LeafPeer;
   #rights = UNRESTRICTED;
 
-  constructor(
-    connection: Connection,
-    { identity, limits, core, host }: LeafContext,
-    role: Partial<LeafPeer>,
-  ) {
+  constructor(connection: Connection, { identity, limits, core, host }: LeafSetup, role: Partial<LeafPeer>) {
     super(connection, limits, core, LEAF);
     this.own = identity;
     this.limits = limits;

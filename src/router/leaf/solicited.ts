@@ -16,7 +16,7 @@ import type { Fence } from "./fence.ts";
 import { HubSession, type LeafDialRequest } from "./hub-session.ts";
 import type { ImportRule } from "./import-rule.ts";
 import { RefusedInterest } from "./refused-interest.ts";
-import type { LeafContext } from "./session.ts";
+import type { LeafSetup } from "./session.ts";
 import { SolicitedHandshake, type SolicitedLeafHost } from "./solicited-handshake.ts";
 
 const EVERYTHING: Permission = { allow: null, deny: [] };
@@ -31,15 +31,15 @@ export class LeafSolicited extends HubSession {
 
   constructor(
     connection: Connection,
-    context: LeafContext<SolicitedLeafHost>,
+    setup: LeafSetup<SolicitedLeafHost>,
     readonly request: LeafDialRequest,
   ) {
-    super(connection, context, request);
+    super(connection, setup, request);
     const { options, limits } = this;
     this.fence = request.fence ?? null;
     this.handshake = new SolicitedHandshake(this);
     this.useServerLimits(Math.max(SERVER_LINE_BYTES, limits.maxControlLine));
-    this.bind(context.core.accounts.idOf(options.account));
+    this.bind(setup.core.accounts.idOf(options.account));
   }
 
   /** After the handshake, the session may still wait for the hub's snapshot of interest. */

@@ -69,7 +69,7 @@ export interface TunnelingCore extends SessionBase {
 }
 
 /** The view of the Tunnel that all of its parts share. A part that needs more extends this interface. */
-export interface TunnelContext {
+export interface TunnelPartCore {
   readonly core: TunnelingCore;
   /** The current options. A reload replaces the whole object. */
   readonly options: TunnelOptions;

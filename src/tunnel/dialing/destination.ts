@@ -13,7 +13,7 @@ import { REDIAL_MILLIS, REGION_URL_MAX } from "../../lib/limits.ts";
 import { shuffled } from "../../lib/random.ts";
 import type { Connect } from "../../protocol/connect.ts";
 import type { Fields } from "../../protocol/documents.ts";
-import type { TunnelContext } from "../base/core.ts";
+import type { TunnelPartCore } from "../base/core.ts";
 import type { Side } from "../lines/addresses.ts";
 import type { DialedSession, GreetedSession } from "../sockets/dialed-session.ts";
 import { Dial, type DialEvents } from "./dial.ts";
@@ -51,7 +51,7 @@ const HOST_NAME = /^[\w.-]{1,253}$/;
  *  their handshake and then stall too, which suggests that large packets are being dropped. */
 export type SuspectedHop = "network" | "mtu" | "remote tunnel" | "remote server";
 
-export interface DestinationContext extends TunnelContext {
+export interface DestinationCore extends TunnelPartCore {
   readonly connections: Iterable<{
     readonly ready: boolean;
     readonly destination: Destination;
@@ -104,7 +104,7 @@ export class Destination extends ResumableRemote<never> {
 
   /** `name` is the gateway name that a peer's INFO must contain. */
   constructor(
-    readonly tunnel: DestinationContext,
+    readonly tunnel: DestinationCore,
     readonly name: string,
     readonly side: Side,
   ) {

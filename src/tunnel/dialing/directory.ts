@@ -8,13 +8,13 @@ import { printable } from "../../lib/printable.ts";
 import { type Fields, number, text } from "../../protocol/documents.ts";
 import { SeenNames } from "../base/seen-names.ts";
 import { realUrlsIn } from "../lines/addresses.ts";
-import { Destination, type DestinationContext } from "./destination.ts";
+import { Destination, type DestinationCore } from "./destination.ts";
 
 /** How long to remember a region that the tunnel does not serve, depending on how we heard of it. A refused
  *  region redials every second, but gossip mentions a region again only when a new connection is made. */
 const UNLISTED_MILLIS = { refused: 30_000, gossip: 3_600_000 } as const;
 
-interface DirectoryContext extends DestinationContext {
+interface DirectoryCore extends DestinationCore {
   connectionsOf(region: string, direction: "inbound"): readonly unknown[];
 }
 
@@ -27,7 +27,7 @@ export class Directory {
    *  maintains this set and is its only user. */
   expected: ReadonlySet<string> = new Set();
 
-  constructor(private readonly tunnel: DirectoryContext) {
+  constructor(private readonly tunnel: DirectoryCore) {
     this.unlisted = new SeenNames((name) =>
       tunnel.core.environment.log.warn(
         `Region "${name}" has no entry in gateway.gateways, and is not connected`,

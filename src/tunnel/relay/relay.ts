@@ -12,7 +12,7 @@ import { Count } from "../../lib/counters.ts";
 import { commandAccount, type Fields, flag, gatewayInfo } from "../../protocol/documents.ts";
 import type { Frame } from "../../protocol/frame.ts";
 import { Op } from "../../protocol/op.ts";
-import type { TunnelContext, TunnelingCore } from "../base/core.ts";
+import type { TunnelingCore, TunnelPartCore } from "../base/core.ts";
 import type { TunnelConnection } from "../connection.ts";
 import type { Directory } from "../dialing/directory.ts";
 import { addressesTowards, hasAddresses } from "../lines/addresses.ts";
@@ -32,7 +32,7 @@ const CROSSINGS = {
   direct: { passed: Crossing.ReceivedDirect, denied: Crossing.DeniedInbound },
 } as const;
 
-export interface RelayContext extends TunnelContext {
+export interface RelayCore extends TunnelPartCore {
   readonly interestCache: TunnelInterestCache;
   readonly directory: Pick<Directory, "heard" | "unlisted">;
   /** `serverProbe` and `departures` observe the local nats-servers' messages in the system account. */

@@ -40,7 +40,7 @@ import {
   readPeerTunnel,
 } from "../lines/extensions.ts";
 import { lineOf } from "../lines/known-fields.ts";
-import { type SocketContext, TunnelSession } from "./session.ts";
+import { type SocketCore, TunnelSession } from "./session.ts";
 
 /** Returns how long to wait for the peer's first INFO. A local nats-server sends it at once, but a service
  *  mesh on the WAN may delay it by 10 s while it waits for our first byte. The wait must end before the
@@ -50,7 +50,7 @@ function greetingMillisOf({ destination, firstLine }: Dial): Millis {
   return firstLine === null ? 12_000 : 8_000;
 }
 
-export interface DialedContext extends SocketContext {
+export interface DialedCore extends SocketCore {
   /** Receives each INFO from a local nats-server. */
   readonly localRegion: { heard(info: Fields, now: Millis): void };
   forget(session: Session): void;
@@ -90,7 +90,7 @@ export class DialedSession extends TunnelSession implements Successor {
   /** `local` is the address of our end of the socket. */
   constructor(
     socket: Connection,
-    readonly tunnel: DialedContext,
+    readonly tunnel: DialedCore,
     public dial: Dial,
     public local: Address,
   ) {

@@ -9,7 +9,7 @@ import type { Millis } from "../../lib/clock.ts";
 import type { Fields } from "../../protocol/documents.ts";
 import { Op } from "../../protocol/op.ts";
 import { GATEWAY } from "../../protocol/verbs.ts";
-import type { TunnelContext, TunnelingCore } from "../base/core.ts";
+import type { TunnelingCore, TunnelPartCore } from "../base/core.ts";
 import type { SeenNames } from "../base/seen-names.ts";
 import type { Side } from "../lines/addresses.ts";
 import { isUnknownCommand, type JsonVerb, READERS, unknownParts } from "../lines/known-fields.ts";
@@ -22,7 +22,7 @@ const COPIED_LINES = 256;
  *  Running servers send at least four PINGs per minute. */
 const SILENT_MILLIS: Millis = 300_000;
 
-export interface SocketContext extends TunnelContext {
+export interface SocketCore extends TunnelPartCore {
   /** The unknown parts of INFO and CONNECT lines that the tunnel has dropped. */
   readonly unknown: SeenNames;
 }
@@ -44,7 +44,7 @@ export abstract class TunnelSession extends ProtocolSession<TunnelingCore> {
 
   constructor(
     connection: Connection,
-    tunnel: SocketContext,
+    tunnel: SocketCore,
     readonly side: Side,
   ) {
     super(connection, tunnel.options, tunnel.core, GATEWAY);
