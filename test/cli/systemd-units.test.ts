@@ -166,7 +166,7 @@ describe("the drop-in", () => {
     expect(wordsOf(valuesOf(text, "ExecStart")[0]!)[4]).toBe('a\\\nExecStartPre=+/bin/sh " ; $$HOME %%h\r');
   });
 
-  test("with the nats-server's command repeats that of its unit, and is not read as a part of it", () => {
+  test("for the nats-server's command repeats the unit's command, and stays the same if it is generated again", () => {
     const text = commandDropInText(unitOf(unitText("upstream")));
     expect(valuesOf(text, "ExecStart")).toEqual([
       "/usr/sbin/nats-server -c /etc/nats-server.conf $ISTHMUS_ARGUMENTS",

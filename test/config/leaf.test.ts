@@ -53,7 +53,7 @@ test("remotes without a listener have nats-server's defaults", () => {
   expect(webSocket).toBeNull();
 });
 
-test("a login beside the URLs is that of the URLs without one", () => {
+test("a remote's login applies to each URL that has no login of its own", () => {
   const loginsOf = (login: string) =>
     configuration(`leafnodes: {remotes: [{urls: [nats://h, 'nats://u:p@g'], ${login}}]}`).leaf?.remotes[0]
       ?.urls;

@@ -14,7 +14,7 @@ import { read } from "./support.ts";
 
 setDefaultTimeout(60_000);
 
-test("the result is that of this thread, with the given environment and flags", async () => {
+test("a worker loads the same configuration as the main thread, with the given environment and flags", async () => {
   const [text, options] = ["port: $PORT", { environment: { PORT: "4333" }, overrides: { debug: true } }];
   expect(await loadInWorker({ file: null, text, ...options })).toStrictEqual(
     loadText(text, "request", options),

@@ -79,7 +79,7 @@ describe("here", () => {
     expect(() => ask("subject=a&size=x")).toThrow("Error decoding uint64");
   });
 
-  test("the sending leaf node is the named one, else a hub, else the oldest, and is no receiver", () => {
+  test("the sender is the named leaf node, or by default a hub or the oldest leaf node, and is not listed as a receiver", () => {
     instance = new MonitoredInstance(dialing({}));
     instance.core.start(instance.now);
     const names = (query: string) => {

@@ -180,7 +180,7 @@ describe("a leaf node", () => {
 });
 
 describe("subscriptions", () => {
-  test("are those of the peer, once for each queue group, and are listed only on request", () => {
+  test("include only the peer's interest, count each queue group once, and are listed only on request", () => {
     const instance = new MonitoredInstance();
     const one = instance.spoke("one");
     const two = instance.spoke("two");

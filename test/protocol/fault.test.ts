@@ -9,7 +9,7 @@ test("the text of a fault names the peer, the byte offset and the input around i
   expect([error.code, error.fault]).toEqual(["wire", "verb-unknown"]);
 });
 
-test("-ERR texts are those of nats-server, or none", () => {
+test("a fault is answered with one of nats-server's -ERR texts, or not at all", () => {
   const answers = new Set<string | null>(
     (Object.keys(FAULTS) as FaultName[]).map((name) => FAULTS[name].answer),
   );

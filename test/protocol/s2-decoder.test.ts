@@ -253,7 +253,7 @@ test("decoders with a common pool reuse its buffers", () => {
   expect(used.size).toBe(1);
 });
 
-test("the output of one call is limited, but not that of several calls", () => {
+test("the limit on decompressed output applies to each call separately", () => {
   const block = zeros(S2_BLOCK_BYTES_MAX);
   const count = S2_FEED_BYTES_MAX / S2_BLOCK_BYTES_MAX;
   const decoder = whole();

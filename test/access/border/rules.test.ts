@@ -76,7 +76,7 @@ test("messages are counted for the rule that dropped them, and rules without any
   expect(Object.fromEntries(account!.ruleHits.byRule())).toEqual(counts);
 });
 
-test("with accounts configured, only those cross, in either direction", () => {
+test("if a remote lists accounts, no other account crosses in either direction", () => {
   const server = serverOf(remote({}, { ACC: {} }));
   const peer = wanting(server, "B", "$G", ">");
   const client = server.client();

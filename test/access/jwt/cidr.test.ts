@@ -6,7 +6,7 @@ import { parseBlock } from "../../../src/access/jwt/cidr.ts";
 
 const isIn = (ip: string, block: string): boolean => parseBlock(block)!(ip);
 
-test("an address is in a block if its prefix is that of the block", () => {
+test("an address is in a CIDR block if it begins with the block's prefix", () => {
   expect(["10.0.15.255", "10.0.16.0"].map((ip) => isIn(ip, "10.0.1.1/20"))).toEqual([true, false]);
   expect(["2001:db8:7fff::", "2001:db8:8000::"].map((ip) => isIn(ip, "2001:DB8::/33"))).toEqual([
     true,

@@ -182,7 +182,7 @@ describe("new claims of an account", () => {
 });
 
 describe("trusted keys", () => {
-  test("are those of all operators, and only the signing keys of a strict one", async () => {
+  test("include every operator's keys, but only the signing keys of a strict operator", async () => {
     const [other, strict, signer] = [createOperator(), createOperator(), createOperator()];
     const jwt = await encodeOperator("strict", strict, {
       signing_keys: [publicKey(signer), publicKey(strict)],

@@ -165,7 +165,7 @@ test("an entry with a queue group allows no subject, but denies its whole subjec
   expect(passing(filterOf(null, ["a q", "\tb  q.* "]), "a", "b", "c")).toEqual(["c"]);
 });
 
-test("invalid entries have no effect, and with an allow list of only those nothing passes", () => {
+test("invalid entries are ignored, and an allow list without a valid entry allows nothing", () => {
   const nonsense = ["", " ", "a..b", ".a", "a.", "a.>.b", "a q r", "a b..c"];
   expect(filterOf(null, nonsense).isOpen).toBe(true);
   expect(passing(filterOf(nonsense), "a", "a.b", "b")).toEqual([]);

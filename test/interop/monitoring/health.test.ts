@@ -116,7 +116,7 @@ describeWith("a health check", ["isthmus", "2.15"], () => {
     expect(JSON.stringify(response)).not.toContain("s3cret");
   });
 
-  test("validates its options, and checks nothing for those of JetStream", async () => {
+  test("validates its options, and performs no checks for the JetStream options", async () => {
     await startBoth(SYSTEM);
     for (const name of ["js-enabled", "js-enabled-only", "js-server-only", "js-meta-only"])
       await expectSame({ [name]: true }, 200);

@@ -222,7 +222,7 @@ describe("a connection to the WebSocket listener", () => {
     "Sec-WebSocket-Key": "qNrNZDoJNiJ9xdIS0AXrJA==",
   };
 
-  test("is a client's unless its path is that of a leaf node", async () => {
+  test("is a client connection unless it requests the path for leaf nodes", async () => {
     const port = listen();
     for (const path of ["/", "/nats", "/leafnodes"]) {
       const socket = new WebSocket(`ws://127.0.0.1:${port}${path}`);

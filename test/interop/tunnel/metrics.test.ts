@@ -107,7 +107,7 @@ describeUnless(SKIP, "the metrics of tunnels", () => {
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
-  test("add up to the super-cluster, each flow once, and each panel but that of faults has data", async () => {
+  test("add up to the super-cluster's totals, count each flow once, and fill every panel except the fault panel", async () => {
     // The servers keep sending their statistics, so the totals are read soon after the scrape.
     const { totals } = await monitor<Superclusterz>(cluster.tunnels("west")[0]!, "superclusterz");
     const panels = await board(idle, healthy);

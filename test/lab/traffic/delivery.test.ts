@@ -21,7 +21,7 @@ test.each([
   expect(deliveryOf(fatesOf(4, numbers))).toEqual({ sent: 4, ...none, longestGapMillis: 10, ...differences });
 });
 
-test("an age is that of the arrived messages, and there is none without them", () => {
+test("age percentiles cover only the messages that arrived, and are null if none arrived", () => {
   const fates = fatesOf(200, [...Array(101).keys()].reverse());
   expect([0, 50, 99, 100].map((percentile) => ageMillis(fates, percentile))).toEqual([
     900, 1_450, 1_989, 2_000,

@@ -539,7 +539,7 @@ describe("gossip", () => {
   });
 });
 
-test("a silent remote is not suspected of requiring TLS once it has worked without", () => {
+test("a silent remote is not suspected of requiring TLS if an earlier connection worked without TLS", () => {
   const server = explicit(["b"]);
   server.outbound("B").disconnect();
   server.wait(2_000);

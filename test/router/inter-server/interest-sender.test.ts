@@ -97,7 +97,7 @@ test.each([
   expect(new Set(peer.received().filter((line) => line.startsWith("RS+ $G public"))).size).toBe(20_000);
 });
 
-test("a slice narrows only a few long patterns to an allow list, even if it writes nothing", () => {
+test("narrowing long patterns to a new allow list is spread over time slices, even if nothing is sent", () => {
   const server = allowing(["a.>", "b.>"]);
   server.inbound("B");
   server.client().send(...times(100, (at) => `SUB *${".x".repeat(1_900)} q${at} ${at}`));
@@ -107,7 +107,7 @@ test("a slice narrows only a few long patterns to an allow list, even if it writ
   expect(narrowed.mock.calls.length).toBeWithin(1, 50);
 });
 
-test("a slice checks only a few long subjects against new rules, even if it writes nothing", () => {
+test("checking long subjects against new rules is spread over time slices, even if nothing is sent", () => {
   const server = allowing(["a.>"]);
   server.inbound("B");
   server.spoke("edge").send(...times(200, (at) => `LS+ b.${at}.${"x".repeat(60_000)}`));
@@ -117,7 +117,7 @@ test("a slice checks only a few long subjects against new rules, even if it writ
   expect(checked.mock.calls.length).toBeWithin(1, 50);
 });
 
-test("a slice checks only a few deferred changes of long subjects, even if it writes nothing", () => {
+test("checking deferred changes of long subjects is spread over time slices, even if nothing is sent", () => {
   const server = allowing(["a.>"]);
   const region = blocked(server.inbound("B"), "PING");
   const edge = server.spoke("edge");
@@ -136,7 +136,7 @@ test("a slice checks only a few deferred changes of long subjects, even if it wr
   expect(Math.max(...counts)).toBeWithin(1, 50);
 });
 
-test("a slice ends on time if its subjects are slow to check", () => {
+test("slow permission checks cannot make a leaf node's snapshot overrun its time slice", () => {
   const server = new TestServer({});
   server.client().send(...times(500, (at) => `SUB a.${at} ${at}`));
   // Each check takes a millisecond, as it can with thousands of permissions that begin with a wildcard.
@@ -174,7 +174,7 @@ function longestSlowSlice(server: TestServer, act: () => void): number {
   return longest;
 }
 
-test("a slice under a deny list ends on time if its subjects are slow to check", () => {
+test("a slow deny list cannot make a region's snapshot overrun its time slice", () => {
   const server = allowing(null, ["b"]);
   server.client().send(...times(500, (at) => `SUB a.${at} ${at}`));
   const region = server.rawInbound();
@@ -183,7 +183,7 @@ test("a slice under a deny list ends on time if its subjects are slow to check",
   expect(region.received().filter((line) => line.startsWith("RS+ $G a.")).length).toBe(500);
 });
 
-test("a slice of deferred changes ends on time if they are slow to check", () => {
+test("slow rule checks cannot make deferred changes overrun their time slice", () => {
   const server = allowing(["a.>"]);
   const region = blocked(server.inbound("B"), "PING");
   const edge = server.spoke("edge");
@@ -193,7 +193,7 @@ test("a slice of deferred changes ends on time if they are slow to check", () =>
   expect(region.received().filter((line) => line.startsWith("RS+ $G a.short.")).length).toBe(500);
 });
 
-test("the accounts of a reload share the time of one slice", () => {
+test("all accounts that a reload changes share one time slice", () => {
   const names = times(30, (at) => `T${at}`);
   const server = allowing(["a.>"], [], names);
   for (const user of names)

@@ -262,7 +262,7 @@ describe("an edge server", () => {
     expect([box.problems, box.status.notices]).toMatchObject([[], [{ kind: "unknown edge refused" }]]);
   });
 
-  test("that begins TLS at a port without it is told so", () => {
+  test("that begins TLS on a plain port is reported with the advice that the port does not use TLS", () => {
     const box = new Box("gw-1", ALONE);
     for (let i = 0; i < 50; i++) {
       box.rawLeaf().send("\x16\x03\x01");

@@ -383,7 +383,7 @@ describe("URLs in a hub's INFO", () => {
     expect(known(server)).toEqual([]);
   });
 
-  test("are those for WebSocket if the remote uses WebSocket", () => {
+  test("are taken from the WebSocket list if the remote uses WebSocket", () => {
     const url = { ...URL_OF_HUB, scheme: "ws" } as const;
     const server = serverOf({ urls: [url] });
     server.core.start(server.now);

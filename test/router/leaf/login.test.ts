@@ -99,7 +99,7 @@ describe("with an authorization block, only its users can log in", () => {
     { user: "west", password: "w", account: null },
   ];
 
-  test("a user gets its own account, else that of the block, else the global one", () => {
+  test("a user's account defaults to the block's account, and then to the global account", () => {
     expect(outcome(blockOf({ users }), { user: "east", pass: "e" })).toBe("ACC east");
     expect(outcome(blockOf({ users }), { user: "west", pass: "w" })).toBe("$G west");
     expect(outcome(blockOf({ users, account: "ACC2" }), { user: "west", pass: "w" })).toBe("ACC2 west");
@@ -160,12 +160,12 @@ describe("certificates", () => {
     expect(outcome(shared, {}, how)).toBe("ACC CN=leaf");
   });
 
-  test("do not replace the password of a user of the block", () => {
+  test("do not replace the password of a user in the authorization block", () => {
     const users = [{ user: "leaf.example", password: "y", account: "ACC2" }];
     expect(outcome(mapped({ users }), {}, how)).toBe(REFUSED);
   });
 
-  test("do not replace the password of a client's user that has one", () => {
+  test("do not replace the password of a client user", () => {
     const options = mapped(null);
     const users = [{ user: "CN=leaf", password: "x", account: "ACC" }];
     expect(outcome({ ...options, accounts: { users } }, {}, how)).toBe(REFUSED);

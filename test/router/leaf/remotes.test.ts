@@ -165,7 +165,7 @@ describe("the order of URLs", () => {
     expect(orders.size).toBe(6);
   });
 
-  test("is that of the configuration with no_randomize", () => {
+  test("follows the configuration if no_randomize is set", () => {
     expect(hosts(Bench.dialing(["nats://a", "nats://b", "nats://c"]), 7)).toBe("a b c a b c a");
   });
 

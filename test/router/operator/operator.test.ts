@@ -254,7 +254,7 @@ describe("limits", () => {
     expect(first.received()).toEqual([]);
   });
 
-  test("on leaf nodes are separate from those on clients", async () => {
+  test("count leaf nodes and clients separately", async () => {
     const [red, bob] = await accountAndUser({ limits: { leaf: 1 } });
     const server = serverOf([red]);
     expect(leafComes(server, bob).ended).toBeNull();

@@ -20,7 +20,7 @@ function lookUp(server: TestServer, account: string, prefix: string, count: numb
   }
 }
 
-test("the sets that subjects share and those of single subjects have one limit together", () => {
+test("shared and unshared target sets count towards the same memory limit", () => {
   const server = new TestServer();
   server.client().send(...numbered(8_000, (i) => `SUB > q${i} ${i}`));
   server.client().send(...numbered(32, (i) => `SUB shared.${i}.* ${i}`));

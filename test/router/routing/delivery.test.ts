@@ -63,7 +63,7 @@ test("a client with echo off receives the messages of others, but not its own", 
   expect(self.received()).toEqual(["MSG foo 1 1", "y"]);
 });
 
-test("auto-unsubscribe is exact, also within one chunk, and counts from the subscription on", () => {
+test("auto-unsubscribe is exact even within one chunk, and counts the messages delivered before UNSUB", () => {
   const server = new TestServer();
   const [client, publisher] = [server.client(), server.client()];
   client.send("SUB foo 1", "SUB foo 2");

@@ -72,7 +72,7 @@ describe("weights", () => {
     expect(seen.get("src")! / 2_000).toBeCloseTo(0.5, 1);
   });
 
-  test("of the local cluster replace those without a cluster", () => {
+  test("for the local cluster replace the weights that name no cluster", () => {
     expect([...shares(world(maps("src", ["here", 100, "A"], ["all", 100])), 50).keys()]).toEqual(["here"]);
     expect([...shares(world(maps("src", ["there", 100, "C"], ["all", 100])), 50).keys()]).toEqual(["all"]);
   });

@@ -66,7 +66,7 @@ test("a deny list is enough for a subject that the exporter only filters", () =>
   expect(exposed(stream("cards.>"), { export: CATALOG }, NO_CARDS)).toBeNull();
 });
 
-test("a stream import follows the rules for outgoing messages, and a service those for incoming ones", () => {
+test("a stream import follows the rules for outgoing messages, and a service import follows the rules for incoming messages", () => {
   const shop = { import: { allow: ["cards.get"] }, export: CATALOG };
   expect(exposed(service("cards.get"), shop, {})).toBeNull();
   expect(exposed(stream("cards.get"), shop, {})).toBe("cards.get");

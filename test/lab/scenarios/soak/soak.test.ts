@@ -91,7 +91,7 @@ test("only a yield may wait two more seconds for a frozen region", () => {
   expect(broken(4, LOST, { events: [yielded, fault("wait", "edge")] })).not.toBe("");
 });
 
-test("a slow link may delay a message by a second, and a cut one until it is back", () => {
+test("a slow link may delay a message by a second, and an outage may delay it until the link is back", () => {
   expect(broken(3, { arrivedAt: 5_000 }, { events: [fault("delay")] })).not.toContain("arrived late");
   expect(broken(3, { arrivedAt: 7_000 }, { events: [fault("delay")] })).toContain("arrived late");
   expect(broken(3, { arrivedAt: 7_000 }, { events: [fault("wait")] })).not.toContain("arrived late");

@@ -95,7 +95,7 @@ test("a presence subscription keeps any name, and its MAC covers all of it", () 
   for (const more of wrong) expect(readPresence(presenceOf(more))).toBeNull();
 });
 
-test("regions of one gateway stay distinct if their names look like those of pairs", () => {
+test("a gateway's regions stay distinct even if their names look like pair names", () => {
   const [presence] = presencesIn(new Scene("B@c").hub.received());
   expect(presence!.regions).toHaveLength(3);
 });
