@@ -9,17 +9,12 @@ export const NOTES: Readonly<Record<string, string>> = {
   becomes \`east/2\`. To find out which URL is its own, a sidecar compares the URLs with the host names in its
   gateway certificate. Each sidecar therefore needs a certificate that is valid for its own host, but not for
   the other sidecar's host.
-- The top-level key [\`max_backlog\`](#the-process) limits the queues of all links.
-- \`interest_only_threshold\` affects only connections from nats-servers older than 2.9. With the default of
-  0, Isthmus immediately tells such a server to send only messages that have a subscriber (*interest-only
-  mode*). With a higher value, the server starts by sending everything, and Isthmus rejects unwanted subjects
-  one by one (*optimistic mode*). An account switches to interest-only mode when its number of unwanted
-  subjects exceeds the threshold.
+- \`interest_only_threshold\` affects only connections from nats-servers older than 2.9, which can start in
+  [optimistic mode](../explanation/concepts.md#interest-modes).
 `,
   "gateway.link": `
-- On a sidecar or box, \`max_rate\` limits each outbound gateway connection separately. With tunnels, it
-  [limits the total](../explanation/congested-links.md#limit-the-rate) that all tunnels in this region send to
-  one remote region.
+- [Limit the rate](../explanation/congested-links.md#limit-the-rate) says what \`max_rate\` covers in each
+  deployment.
 - In a tunnel, \`fair_queue\` is false by default if the nats-server has
   [an untested version](../explanation/tunnel-differences.md#untested-versions-of-nats-server).
 - \`compression: auto\` compresses a link if its round trip exceeds 5 ms, or if \`price_per_gb\` is set.
@@ -40,10 +35,8 @@ All regions that are not listed in \`gateway.gateways\` share a single budget.
   the roles, and makes Isthmus the hub. The other server then tells Isthmus only about its own subscriptions,
   and not about those on the rest of its cluster. To reach the whole cluster, add a separate entry to
   \`remotes\` for each of its servers.
-- **Do not set \`request_isolation\` in a pair of sidecars.** The standby sidecar has two ways to check that
-  the active sidecar is alive: through your cluster, and over a direct link. \`request_isolation\` blocks the
-  path through the cluster. If the direct link then fails, the standby can conclude that the active sidecar is
-  gone, and take over. Both sidecars are then active, and messages loop between them.
+- **Do not set \`request_isolation\` in a pair of sidecars.** Both sidecars can then
+  [become active](../how-to/sidecars.md#limits), and messages loop between them.
 `,
   "accounts.<name>": `
 Isthmus stores no streams itself, but its clients can use JetStream on the nats-servers that it is connected
@@ -58,10 +51,9 @@ without that setting if both of the following are true:
 - \`max_backlog\` limits the messages that are queued for all congested links together. The queue of a single
   link can use up to 80% of this limit. [Backpressure](../explanation/congested-links.md#backpressure)
   explains what happens when a queue is full.
-- The more wildcard patterns and queue groups an account has, the more work it takes to find a message's
-  subscribers. Isthmus estimates this work as the account's
-  [match cost](../develop/decisions/0051-match-cost.md), and refuses a subscription that would raise the cost
-  above \`max_match_cost\`. The subscriptions from any one region may use at most half of this limit.
+- The more wildcard patterns and queue groups an account has, the higher its
+  [match cost](../develop/decisions/0051-match-cost.md). Isthmus refuses a subscription that would raise the
+  cost above \`max_match_cost\`. The subscriptions from any one region may use at most half of this limit.
 - [The state file](problems.md#the-state-file) lists the default of \`state_dir\` for each deployment.
 `,
 };
