@@ -1,7 +1,7 @@
 # A nats-server with a tunnel at its gateway address, for one host of a super-cluster. The folder ./nats has that server's
 # nats.conf and certificates, unchanged, and user 10001 can read them. To take the tunnel out, start your old file again.
 #
-#   skopeo copy oci-archive:isthmus-0.10.0-image.tar docker-daemon:isthmus:0.10.0
+#   skopeo copy oci-archive:isthmus-0.11.0-image.tar docker-daemon:isthmus:0.11.0
 #   docker compose -f compose-tunnel.yaml up --detach
 #   docker compose -f compose-tunnel.yaml exec tunnel isthmus status
 #
@@ -36,7 +36,7 @@ services:
 
   tunnel:
     <<: *both
-    image: isthmus:0.10.0
+    image: isthmus:0.11.0
     pull_policy: never
     command: [tunnel, run, --nats-conf, /etc/nats/nats.conf, --write, /run/isthmus/nats.conf, --admin, /run/isthmus/admin.sock]
     # Docker reports a frozen tunnel as unhealthy, but does not restart it.

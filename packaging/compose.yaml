@@ -1,7 +1,7 @@
 # Two regions on one machine: in each a cluster of two nats-servers with two Isthmus servers beside it, an active one and its
 # standby. Prometheus and Grafana watch them. Run in the root folder of the repository:
 #
-#   bun run build && skopeo copy oci-archive:dist/isthmus-0.10.0-image.tar docker-daemon:isthmus:0.10.0
+#   bun run build && skopeo copy oci-archive:dist/isthmus-0.11.0-image.tar docker-daemon:isthmus:0.11.0
 #   packaging/certificates.sh --region east packaging/compose/certificates east-{1,2} east-nats-{1,2} east-inspect
 #   packaging/certificates.sh --region west packaging/compose/certificates west-{1,2} west-nats-{1,2} west-inspect
 #   packaging/certificates.sh packaging/compose/certificates client
@@ -20,7 +20,7 @@
 name: isthmus
 
 x-isthmus: &isthmus
-  image: isthmus:0.10.0
+  image: isthmus:0.11.0
   pull_policy: never
   healthcheck: { test: [CMD, isthmus, healthcheck, --timeout, "2"], interval: 10s }
   restart: unless-stopped

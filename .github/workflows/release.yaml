@@ -1,4 +1,4 @@
-# A tag such as v0.10.0 is tested, built, signed and published as a release.
+# A tag such as v0.11.0 is tested, built, signed and published as a release.
 name: Release
 
 on:

@@ -18,7 +18,7 @@ config:
     admin: /run/isthmus/admin.sock
 
 container:
-  image: { repository: isthmus, tag: 0.10.0 }
+  image: { repository: isthmus, tag: 0.11.0 }
   merge:
     # The image has no nats-server to send the signal.
     lifecycle: { preStop: { exec: { command: [isthmus, -sl=ldm=/var/run/nats/nats.pid] } } }

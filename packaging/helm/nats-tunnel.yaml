@@ -12,7 +12,7 @@
 isthmus:
   enabled: true
   image:
-    tag: 0.10.0
+    tag: 0.11.0
   # Helm replaces lists, so a patch in this file would remove yours. This template renders the pod with your values, derives
   # the tunnel's container from the nats-server's, and appends to your statefulSet.patch.
   template:

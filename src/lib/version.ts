@@ -1,7 +1,7 @@
 // Versions of this product, of its runtime, and of the nats-server release that it is compatible with.
 
 /** The product's own version. */
-export const PRODUCT_VERSION = "0.10.0";
+export const PRODUCT_VERSION = "0.11.0";
 
 /** The nats-server release whose protocols and monitoring fields this product implements. NATS tools check it
  *  to decide which features they can use. */

@@ -14,7 +14,7 @@ const COUNTS = {
   reordered: 0,
   delayMillis: { p50: 2, p90: 3, p99: 4, p999: 5, max: 6 },
 };
-const BOX = { url: "http://gw-1:8222", name: "gw-1", version: "isthmus 0.10.0", missedSamples: 0 };
+const BOX = { url: "http://gw-1:8222", name: "gw-1", version: "isthmus 0.11.0", missedSamples: 0 };
 const BUSY = { held: false, failure: "latency", limitedBy: "machine" } as const;
 const OUTAGE = { millis: 7475, atSeconds: 2.5, isUnfinished: true };
 
@@ -48,7 +48,7 @@ function report(steps: readonly LoadStep[], more: Partial<LoadReport> = {}): Loa
   const end = { url: "nats://gw-1:4222", name: "gw-1", version: "2.15.4" };
   return {
     date: "2026-01-02T03:04:05.000Z",
-    version: "0.10.0",
+    version: "0.11.0",
     machine: { cpuModel: "Example CPU", coreCount: 8 },
     from: end,
     to: end,

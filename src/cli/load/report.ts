@@ -142,7 +142,7 @@ export interface ServerUsage {
   /** The monitoring URL, without credentials. */
   readonly url: string;
   readonly name: string;
-  /** Such as "nats-server 2.15.4" or "isthmus 0.10.0". */
+  /** Such as "nats-server 2.15.4" or "isthmus 0.11.0". */
   readonly version: string;
   /** The mean CPU usage, as a share of one core. Null without a sample; the first is taken after 2 s. */
   readonly cpu: number | null;
