@@ -3,9 +3,9 @@
 import { figureText } from "../../src/cli/load/chart.ts";
 import { grouped } from "../../src/monitoring/api/format.ts";
 import type { Network } from "../../test/lab/network.ts";
-import { type Ratio, ratioOf, spreadText } from "../lib/ratios.ts";
+import { quotientOf, quotientText, type Ratio, ratioOf, roundedText, spreadText } from "../lib/ratios.ts";
 import type { AnsweredQuestion, Report, SuiteOptions } from "../lib/report.ts";
-import { pairedRatio, spread } from "../lib/stats.ts";
+import { spread } from "../lib/stats.ts";
 import { tableFor } from "../lib/table.ts";
 import { unsettledOf } from "../lib/warm-up.ts";
 import { type Layout, ROUND_TRIP_MILLIS } from "./deployment.ts";
@@ -113,12 +113,14 @@ function isCompared(systems: readonly { readonly isNats: boolean }[], at: number
 
 function loadRatios({ load, figures }: LoadResult): Ratio[] {
   const [nats, ours] = [figures[0]!, figures[1]!];
-  const [name, ratios] = [
+  const row = ratioOf(
     `${load.name}: CPU time per ${load.unit}`,
-    pairedRatio(nats.cpuMicros, ours.cpuMicros),
-  ];
-  const row = ratioOf(name, "µs", "lower", spread(nats.cpuMicros).median, spread(ours.cpuMicros).median);
-  const cpu = { ...row, ratio: ratios.median, ratios, beside: delaysOf(nats.delay, ours.delay) };
+    "µs",
+    "lower",
+    nats.cpuMicros,
+    ours.cpuMicros,
+  );
+  const cpu = { ...row, beside: delaysOf(nats.delay, ours.delay) };
   if (nats.localDelay === null || ours.localDelay === null) return [cpu];
   const medians = [nats.localDelay.medianMillis, ours.localDelay.medianMillis] as const;
   return [cpu, ratioOf("The median round trip of those local requests", "ms", "lower", ...medians)];
@@ -128,12 +130,10 @@ function capacityRatio({ traffic, cores, underWay, capacities }: LimitedResult):
   const [nats, ours] = [capacities[0]!, capacities[1]!];
   const name = `${traffic.name}, with ${grouped(underWay)} under way: rate with ${percent(cores)} of a core`;
   const row = {
-    ...ratioOf(name, "/s", "higher", peakOf(nats), peakOf(ours)),
+    ...ratioOf(name, "/s", "higher", nats.perSecond, ours.perSecond),
     beside: delaysOf(nats.delay, ours.delay),
   };
-  if (![nats, ours].every(isSaturated)) return { ...row, ratio: null, isInconclusive: true };
-  const ratios = pairedRatio(ours.perSecond, nats.perSecond);
-  return { ...row, ratio: ratios.median, ratios };
+  return [nats, ours].every(isSaturated) ? row : { ...row, ratio: null, ratios: null, isInconclusive: true };
 }
 
 function isSaturated({ usedShare, perSecond }: Capacity): boolean {
@@ -147,7 +147,7 @@ function loadsText(loads: readonly LoadResult[], table: Table): string[] {
       at === 0 ? load.name : "",
       system,
       spreadText(spread(cpuMicros)),
-      isCompared(figures, at) ? spreadText(pairedRatio(figures[0]!.cpuMicros, cpuMicros)) : "",
+      isCompared(figures, at) ? quotientText(quotientOf(figures[0]!.cpuMicros, cpuMicros)) : "",
       delayText(delay),
       figureText(memoryMib),
       percent(busiestShare),
@@ -180,7 +180,7 @@ function capacityText(results: readonly LimitedResult[], table: Table): string[]
       each.system,
       spreadText(spread(each.perSecond)) + (isSaturated(each) ? "" : "*"),
       isCompared(capacities, at) && [capacities[0]!, each].every(isSaturated)
-        ? spreadText(pairedRatio(each.perSecond, capacities[0]!.perSecond))
+        ? quotientText(quotientOf(each.perSecond, capacities[0]!.perSecond))
         : "",
       delayText(each.delay),
       figureText(peakOf(each) / cores),
@@ -203,9 +203,9 @@ function overloadText(result: OverloadResult, table: Table): string[] {
       const over = (key: keyof Overload) => spread(own.map((round) => round[key]));
       const [rate, natsRate] = [own, baseline].map((all) => Math.min(...all.map((each) => each.perSecond)));
       return [
-        figureText(rate!) + (own.every(hasKeptUp) ? "†" : ""),
+        roundedText(rate!) + (own.every(hasKeptUp) ? "†" : ""),
         percent(rate! / peakOf(capacity)),
-        isCompared(capacities, at) ? figureText(rate! / natsRate!) : "",
+        isCompared(capacities, at) ? figureText(quotientOf([rate!], [natsRate!]).value) : "",
         percent(over("usedCores").min / cores),
         `${figureText(100 * over("lostShare").max)}%`,
         figureText(over("peakMib").max),

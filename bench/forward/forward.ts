@@ -5,9 +5,9 @@ import { grouped } from "../../src/monitoring/api/format.ts";
 import { latencyOf } from "../lib/histogram.ts";
 import { ifInterrupted } from "../lib/interruption.ts";
 import { progress } from "../lib/progress.ts";
-import { spreadText } from "../lib/ratios.ts";
+import { type Quotient, quotientOf, quotientText, roundedText } from "../lib/ratios.ts";
 import { type Both, type Report, type Series, type SuiteOptions, selected } from "../lib/report.ts";
-import { pairedRatio, type Spread, spread } from "../lib/stats.ts";
+import { spread } from "../lib/stats.ts";
 import { both, oneCorePair, TITLES, whyNoNats } from "../lib/systems.ts";
 import { type Side, tableFor } from "../lib/table.ts";
 import { unsettledOf, warmUpMillisOf } from "../lib/warm-up.ts";
@@ -16,13 +16,13 @@ import type { LoadSpec } from "./frames.ts";
 import { type Method, measure, PACED_PER_SECOND, type Sample, type Samples } from "./measure.ts";
 
 interface Result extends Case, Record<"perSecond" | "p99Micros" | "cpuMicros", Both<number | null>> {
-  /** nats-server's CPU time ÷ Isthmus's, round by round. */
-  readonly ratios: Spread | null;
+  /** nats-server's CPU time ÷ Isthmus's. */
+  readonly ratio: Quotient | null;
   /** The generator has limited the rate of a system. */
   readonly isLimited: Both<boolean>;
 }
 
-/** CPU time is exact and the ratio is taken per round, so many short rounds are better than few long ones. */
+/** CPU time is exact and the systems alternate, so many short rounds are better than few long ones. */
 const FULL = { rounds: 15, roundMillis: 100, pacedRounds: 5 };
 const QUICK = { rounds: 5, roundMillis: 100, pacedRounds: 3 };
 /** Below this share of its core, the system was not the limit. */
@@ -76,7 +76,7 @@ function resultOf({ name, spec }: Case, samples: Both<Samples>): Result {
   const medians = (figure: keyof Sample): Both<number | null> =>
     both((system) => (samples[system].flatOut.length === 0 ? null : spread(rounds(figure)[system]).median));
   const { nats, isthmus } = rounds("cpuMicros");
-  const ratios = nats.length === 0 ? null : pairedRatio(nats, isthmus);
+  const ratio = nats.length === 0 ? null : quotientOf(nats, isthmus);
   const latencies = both((system) => samples[system].latencies);
   return {
     name,
@@ -84,7 +84,7 @@ function resultOf({ name, spec }: Case, samples: Both<Samples>): Result {
     perSecond: medians("perSecond"),
     p99Micros: both((system) => (latencies[system].length === 0 ? null : latencyOf(latencies[system]).p99)),
     cpuMicros: medians("cpuMicros"),
-    ratios,
+    ratio,
     isLimited: both((system) => (medians("busyShare")[system] ?? 1) < BUSY_SHARE_MIN),
   };
 }
@@ -92,11 +92,11 @@ function resultOf({ name, spec }: Case, samples: Both<Samples>): Result {
 function textOf(results: readonly Result[], { rounds, roundMillis }: Method, isMarkdown: boolean): string {
   const pair = (unit: string): string[] => [`Isthmus ${unit}`, `nats-server ${unit}`];
   const head = ["case", ...pair("msg/s"), ...pair("p99 µs"), ...pair("CPU µs"), "ratio"];
-  const rows = results.map(({ name, perSecond, isLimited, p99Micros, cpuMicros, ratios }) => [
+  const rows = results.map(({ name, perSecond, isLimited, p99Micros, cpuMicros, ratio }) => [
     name,
     ...(["isthmus", "nats"] as const).map((one) => figureText(perSecond[one]) + (isLimited[one] ? "*" : " ")),
-    ...[p99Micros, cpuMicros].flatMap(({ isthmus, nats }) => [figureText(isthmus), figureText(nats)]),
-    ratios === null ? "" : spreadText(ratios),
+    ...[p99Micros, cpuMicros].flatMap(({ isthmus, nats }) => [roundedText(isthmus), roundedText(nats)]),
+    ratio === null ? "" : quotientText(ratio),
   ]);
   const sides = head.map((_, at): Side => (at === 0 ? "left" : "right"));
   return [

@@ -13,7 +13,6 @@ import { allReach, numbers, reaches, serve } from "../../test/lab/traffic/messag
 import { progress } from "../lib/progress.ts";
 import { type Ratio, ratioOf, ratiosTable } from "../lib/ratios.ts";
 import { leaveOutIf, type Report, type SuiteOptions, selected } from "../lib/report.ts";
-import { pairedRatio, spread } from "../lib/stats.ts";
 import { both, isthmus, type System, start, tunedNatsServer } from "../lib/systems.ts";
 
 const ATTACK_SECONDS = 5;
@@ -69,8 +68,7 @@ export async function run(options: SuiteOptions): Promise<Report> {
         await using world = new World();
         millis[system].push(await measure(world, systems[system], files));
       }
-    const row = ratioOf(name, "ms", "lower", spread(millis.nats).median, spread(millis.isthmus).median);
-    rows.push({ ...row, ratios: pairedRatio(millis.nats, millis.isthmus) });
+    rows.push(ratioOf(name, "ms", "lower", millis.nats, millis.isthmus));
   }
   return { text: ratiosTable(rows, options.markdown), figures: rows, failures: [] };
 }

@@ -1,8 +1,7 @@
 // Puts the figures that answer a question into words, for the terminal, the page and the chart of ratios.
 
-import { figureText } from "../../src/cli/load/chart.ts";
 import { grouped } from "../../src/monitoring/api/format.ts";
-import type { Ratio } from "../lib/ratios.ts";
+import { type Ratio, roundedText } from "../lib/ratios.ts";
 import type { AnsweredQuestion, WholeReport } from "../lib/report.ts";
 import { TITLES } from "../lib/systems.ts";
 
@@ -51,7 +50,7 @@ export function valueText(row: Ratio, system: "nats" | "isthmus"): string {
   const value = row[system];
   if (value === null) return "–";
   if (row.outOf !== undefined) return `${grouped(value)} of ${grouped(row.outOf[system])}`;
-  const figure = figureText(Number(value.toPrecision(3)));
+  const figure = roundedText(value);
   return row.unit.startsWith("/") ? figure + row.unit : `${figure} ${row.unit}`;
 }
 

@@ -13,7 +13,7 @@ const SIDES: readonly Side[] = ["left", "right", "right", "left"];
 const BUSY_CORES_MAX = 0.25;
 
 export const RANGE_NOTE =
-  "Where the systems took turns, a verdict is the median ratio of the rounds, followed by their range.";
+  "A verdict divides the larger figure by the smaller one. Its brackets give the range of the rounds' ratios.";
 
 export function answersText(report: WholeReport, isMarkdown: boolean): string {
   const answers = answersOf(report).flatMap((answer) => [

@@ -1,9 +1,8 @@
 // The figures of the sidecar suite that the default run shows.
 
 import { grouped } from "../../src/monitoring/api/format.ts";
-import type { Ratio } from "../lib/ratios.ts";
+import { type Ratio, ratioOf } from "../lib/ratios.ts";
 import type { AnsweredQuestion } from "../lib/report.ts";
-import { pairedRatio, spread } from "../lib/stats.ts";
 import type { Measure, MixResult } from "./figures.ts";
 import { MIXES, VARIANTS } from "./mixes.ts";
 
@@ -48,7 +47,7 @@ export function answerOf(results: readonly MixResult[], notes: readonly string[]
       "Two clusters exchange JSON messages through a sidecar each, with TLS and a round trip of " +
       `${VARIANTS.default.roundTripMillis} ms. The first baseline has a nats-server with GOMAXPROCS=1 in each sidecar's place, and ` +
       "the second has plain gateways and no sidecars. Only Isthmus compresses the link.",
-    rows: ROWS.flatMap((row) => ratioOf(shown, row) ?? []),
+    rows: ROWS.flatMap((row) => rowOf(shown, row) ?? []),
     notes: [
       "All servers and the load share this machine's cores, which limits the maximum rate.",
       ...losses,
@@ -57,7 +56,7 @@ export function answerOf(results: readonly MixResult[], notes: readonly string[]
   };
 }
 
-function ratioOf(results: readonly MixResult[], [baseline, load, measure]: Row): Ratio | undefined {
+function rowOf(results: readonly MixResult[], [baseline, load, measure]: Row): Ratio | undefined {
   const systems = results.find(({ mix }) => mix === MIXES[load].title)?.systems ?? [];
   const [theirs, ours] = [
     systems.find(({ isNats, isPlain }) => isNats && isPlain === (baseline === "gateways")),
@@ -66,15 +65,8 @@ function ratioOf(results: readonly MixResult[], [baseline, load, measure]: Row):
   if (theirs === undefined || ours === undefined) return undefined;
   const [what, unit] = MEASURES[measure];
   const better = measure === "perSecond" ? "higher" : "lower";
-  const ratios = better === "lower" ? pairedRatio(theirs, ours) : pairedRatio(ours, theirs);
   return {
-    name: `${LOADS[load]}: ${what}`,
-    ratio: ratios.median,
-    ratios: ours.length > 1 ? ratios : null,
-    nats: spread(theirs).median,
-    isthmus: spread(ours).median,
-    unit,
-    better,
+    ...ratioOf(`${LOADS[load]}: ${what}`, unit, better, theirs, ours),
     ...(baseline === "gateways" && { baseline }),
   };
 }

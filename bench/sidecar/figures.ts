@@ -2,6 +2,7 @@
 
 import { cpus } from "node:os";
 import { type Latency, latencyOf } from "../lib/histogram.ts";
+import { type Quotient, quotientOf } from "../lib/ratios.ts";
 import { pairedRatio, type Spread, spread } from "../lib/stats.ts";
 import type { WarmUp } from "../lib/warm-up.ts";
 import type { Faults } from "./ledger.ts";
@@ -35,10 +36,10 @@ export interface Figures extends Faults {
   /** CPU usage of each sidecar, or of each nats-server in its place, as a share of a core. */
   readonly coreShare: Spread;
   readonly peakBytes: number;
-  /** Above 1 this system is better than nats-server, round by round. Null for nats-server, and without it. */
-  readonly ratio: Spread | null;
+  /** Above 1 this system is better than nats-server. Null for nats-server, and without it. */
+  readonly ratio: Quotient | null;
   /** The same against plain gateways. It counts the CPU time of all servers. */
-  readonly pathRatio: Spread | null;
+  readonly pathRatio: Quotient | null;
   /** For each further Isthmus: its figures ÷ those of the first one, round by round. */
   readonly change: Readonly<Record<keyof typeof COMPARED, Spread | null>> | null;
   /** The figures of each round, in the order in which the systems took turns. */
@@ -78,9 +79,11 @@ export function figuresOf(
   const { perSecond, isOneWay } = mix.traffic;
   const isIdle = perSecond === 0;
   const ratioOf = isOneWay && perSecond === undefined ? "bytes/s" : "CPU";
-  const against = (baseline: readonly Sample[], cpu: (sample: Sample) => number): Spread | null => {
-    const cost = ratioOf === "bytes/s" ? (one: Sample) => 1 / bytesPerSecond(one) : cpu;
-    return middle.isNats || baseline.length === 0 ? null : pairedRatio(baseline.map(cost), samples.map(cost));
+  const against = (baseline: readonly Sample[], cpu: (sample: Sample) => number): Quotient | null => {
+    if (middle.isNats || baseline.length === 0) return null;
+    if (ratioOf === "CPU") return quotientOf(baseline.map(cpu), samples.map(cpu));
+    const megabytes = (one: Sample): number => bytesPerSecond(one) / 1e6;
+    return quotientOf(samples.map(megabytes), baseline.map(megabytes));
   };
   const latencies = samples.flatMap(({ latency }) => latency ?? []);
   const fastShares = samples.flatMap(({ fastShare }) => fastShare ?? []);
@@ -99,7 +102,7 @@ export function figuresOf(
     fastShare: isIdle || fastShares.length === 0 ? null : spread(fastShares).median,
     coreShare: spread(samples.map(coreShare)),
     peakBytes: Math.max(...samples.map((one) => one.peakBytes)),
-    ratio: against(nats, isIdle ? coreShare : cpuMicros),
+    ratio: against(nats, isIdle ? (one) => 100 * coreShare(one) : cpuMicros),
     pathRatio: against(gateways, pathMicros),
     change: middle.isNats || first === samples ? null : changeOf(samples, first),
     rounds: samples.map((sample) => ({

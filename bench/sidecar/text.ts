@@ -2,7 +2,7 @@
 
 import { figureText } from "../../src/cli/load/chart.ts";
 import { grouped } from "../../src/monitoring/api/format.ts";
-import { spreadText } from "../lib/ratios.ts";
+import { quotientText, roundedText, spreadText } from "../lib/ratios.ts";
 import type { Series } from "../lib/report.ts";
 import { type Side, tableFor } from "../lib/table.ts";
 import { COMPARED, type Figures, type MixResult } from "./figures.ts";
@@ -42,7 +42,7 @@ export function textOf(results: readonly MixResult[], method: Method, isMarkdown
   });
   const legend = [
     `Medians [and ranges] of ${method.rounds} alternating rounds of ${method.millis / 1_000} s, both directions together.`,
-    "CPU: both sidecars. ratio: the CPU time of nats-servers as sidecars ÷ this one's, round by round.",
+    "CPU: both sidecars. ratio: the CPU time of nats-servers as sidecars ÷ this one's.",
     "path: the CPU time of all servers, including the clusters. path ratio: that of plain gateways ÷ this one's.",
     "MiB: peak of the larger sidecar or gateway. fast: share of the fast path. WAN: its bytes ÷ those of headers",
     "and payloads. Latency: one way for events, the round trip for requests.",
@@ -83,18 +83,18 @@ export function seriesOf({ variant, mix, systems }: MixResult): Series[] {
 function cellsOf(figures: Figures): string[] {
   const { latency, p99Micros, cpuMicros, pathMicros } = figures;
   const unit = figures.ratioOf === "CPU" ? "" : `${figures.ratioOf} `;
-  const [ratio, pathRatio] = [figures.ratio, figures.pathRatio].map((one) => one && unit + spreadText(one));
+  const [ratio, pathRatio] = [figures.ratio, figures.pathRatio].map((one) => one && unit + quotientText(one));
   const cpu =
     cpuMicros === null ? `${spreadText(figures.coreShare, 100)} % of a core` : spreadText(cpuMicros);
   return [
     figures.system,
     figureText(figures.perSecond),
-    figureText(figures.bytesPerSecond / 1e6),
+    roundedText(figures.bytesPerSecond / 1e6),
     latency === null ? "" : figureText(latency.p50 / 1e3),
     p99Micros === null ? "" : spreadText(p99Micros, 1e-3),
     figures.isPlain && pathMicros !== null ? "" : cpu,
     ratio ?? "",
-    pathMicros === null ? "" : figureText(pathMicros.median),
+    pathMicros === null ? "" : roundedText(pathMicros.median),
     pathRatio ?? "",
     figureText(figures.peakBytes / 2 ** 20),
     percentText(figures.fastShare),

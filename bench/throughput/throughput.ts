@@ -4,9 +4,9 @@
 import { figureText } from "../../src/cli/load/chart.ts";
 import { grouped } from "../../src/monitoring/api/format.ts";
 import type { Content } from "../lib/payloads.ts";
-import { spreadText } from "../lib/ratios.ts";
+import { quotientOf, quotientText, spreadText } from "../lib/ratios.ts";
 import { type Report, type SuiteOptions, selected } from "../lib/report.ts";
-import { type Spread, spread } from "../lib/stats.ts";
+import { spread } from "../lib/stats.ts";
 import { isthmus } from "../lib/systems.ts";
 import { sizeText, tableFor } from "../lib/table.ts";
 import { requirePacketNetwork } from "../tunnel/regions.ts";
@@ -145,11 +145,6 @@ function medianOf({ samples }: Result, figure: (sample: Sample) => number): numb
   return spread(samples.map(figure)).median;
 }
 
-/** The ratio of each round, so that both of its figures come from the same few seconds. */
-function ratioOf({ samples }: Result, base: Result, figure: (sample: Sample) => number): Spread {
-  return spread(samples.map((sample, round) => figure(sample) / figure(base.samples[round]!)));
-}
-
 /** The CPU time of all processes, and then that of each one. */
 function cpuCells(result: Result): string[] {
   const each = result.samples[0]!.cpuMicros.map((_, at) =>
@@ -189,14 +184,13 @@ for JSON over a delay, and otherwise to the relay without it.`,
 }
 
 function ratioCells({ cpuMax, rateMin }: Case, result: Result, base: Result): string[] {
-  const [cpu, rate] = [
-    ratioOf(result, base, totalMicros),
-    ratioOf(result, base, ({ perSecond }) => perSecond),
-  ];
+  const against = (figure: (sample: Sample) => number) =>
+    quotientOf(result.samples.map(figure), base.samples.map(figure));
+  const [cpu, rate] = [against(totalMicros), against(({ perSecond }) => perSecond / 1_000)];
   const wanted = `≤ ${cpuMax}${rateMin === undefined ? "" : `, ≥ ${rateMin}`}`;
-  const holds = cpu.median <= cpuMax && rate.median >= (rateMin ?? 0);
+  const holds = cpu.value <= cpuMax && rate.value >= (rateMin ?? 0);
   const goal = result.name === TUNNELS ? `${wanted} ${holds ? "holds" : "MISSED"}` : "";
-  return [spreadText(cpu), figureText(rate.median), goal];
+  return [quotientText(cpu), figureText(rate.value), goal];
 }
 
 function ceilingsOf(measured: readonly Measured[]): Table {

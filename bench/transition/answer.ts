@@ -1,8 +1,7 @@
 // The figures of the transition suite that the default run shows.
 
-import type { Ratio } from "../lib/ratios.ts";
+import { type Ratio, ratioOf } from "../lib/ratios.ts";
 import type { AnsweredQuestion } from "../lib/report.ts";
-import { both } from "../lib/systems.ts";
 import { type CaseResult, ratiosOf } from "./figures.ts";
 
 /** The name of a figure in the full table, and its name in the answer. */
@@ -25,7 +24,7 @@ export function answerOf(results: readonly CaseResult[]): AnsweredQuestion {
       .filter((figure) => figure.name === wanted)
       .map((figure): Ratio => {
         if (wanted.includes("p99"))
-          return { ...figure, ...both((system) => millisOf(figure[system])), name, unit: "ms" };
+          return ratioOf(name, "ms", figure.better, millisOf(figure.nats), millisOf(figure.isthmus));
         return { ...figure, name, unit: figure.better === "higher" ? "/s" : figure.unit };
       }),
   );

@@ -4,7 +4,7 @@ import { grouped } from "../../src/monitoring/api/format.ts";
 import type { Latency } from "../lib/live.ts";
 import { type Ratio, ratioOf } from "../lib/ratios.ts";
 import type { Both, Series } from "../lib/report.ts";
-import { pairedRatio, spread } from "../lib/stats.ts";
+import { spread } from "../lib/stats.ts";
 import { both, TITLES } from "../lib/systems.ts";
 import type { WarmUp } from "../lib/warm-up.ts";
 import type { Case } from "./cases.ts";
@@ -134,12 +134,13 @@ export function lossesOf({ spec, samples }: CaseResult, system: keyof Both<unkno
 function rows<Sample>(name: string, sides: Both<Sample | null>, figures: readonly Row<Sample>[]): Ratio[] {
   return figures.map(([what, unit, better, of]) => {
     const values = both((system) => (sides[system] === null ? [] : [of(sides[system]) ?? []].flat()));
-    const medians = both((system) => (values[system].length === 0 ? null : middle(values[system])));
-    const row = ratioOf(`${name}: ${what}`, unit, better, medians.nats, medians.isthmus);
-    if (row.ratio === null || values.isthmus.length === 1) return row;
-    const { nats, isthmus } = both((system) => mediansByRound(values[system]));
-    const ratios = better === "lower" ? pairedRatio(nats, isthmus) : pairedRatio(isthmus, nats);
-    return { ...row, ratio: ratios.median, ratios };
+    return ratioOf(
+      `${name}: ${what}`,
+      unit,
+      better,
+      mediansByRound(values.nats),
+      mediansByRound(values.isthmus),
+    );
   });
 }
 

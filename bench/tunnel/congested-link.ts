@@ -8,7 +8,7 @@ import type { SuperCluster } from "../../test/lab/topology/super-cluster.ts";
 import { type Delivery, totalOf } from "../../test/lab/traffic/delivery.ts";
 import { memoryOf } from "../../test/lab/usage.ts";
 import { whyNoWan } from "../../test/lab/wan/wan.ts";
-import { type Ratio, ratioOf } from "../lib/ratios.ts";
+import { quotientOf, type Ratio, ratioOf, roundedText } from "../lib/ratios.ts";
 import type { AnsweredQuestion, Both, Series, SuiteOptions } from "../lib/report.ts";
 import { both, TITLES } from "../lib/systems.ts";
 import { application, type CallKind, type Calls, callRows, TIMEOUT_MILLIS } from "./application.ts";
@@ -201,7 +201,7 @@ async function watch(cluster: SuperCluster, leader: string, load: Promise<unknow
 function rowsOf(measured: Both<Measured>, { whose, kinds }: Beside, isHeadline: boolean): Row[] {
   const { nats, isthmus } = measured;
   const cells = (of: (one: Measured) => string): Both<string> => both((system) => of(measured[system]));
-  const speedup = isthmus.arrivedPerSecond / nats.arrivedPerSecond;
+  const speedup = quotientOf([isthmus.arrivedPerSecond], [nats.arrivedPerSecond]).value;
   return [
     ...kinds.flatMap((kind, at) =>
       callRows(
@@ -216,8 +216,8 @@ function rowsOf(measured: Both<Measured>, { whose, kinds }: Beside, isHeadline: 
     },
     {
       name: "messages that arrive, per second",
-      nats: figureText(nats.arrivedPerSecond),
-      isthmus: `${figureText(isthmus.arrivedPerSecond)} (${figureText(speedup)}×)`,
+      nats: roundedText(nats.arrivedPerSecond),
+      isthmus: `${roundedText(isthmus.arrivedPerSecond)} (${figureText(speedup)}×)`,
       ...(isHeadline
         ? { goal: { wanted: `≥ ${JSON_SPEEDUP_MIN}×`, holds: speedup >= JSON_SPEEDUP_MIN } }
         : {}),

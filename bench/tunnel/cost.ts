@@ -4,9 +4,9 @@
 
 import { figureText } from "../../src/cli/load/chart.ts";
 import { progress } from "../lib/progress.ts";
-import { spreadText } from "../lib/ratios.ts";
+import { quotientOf, quotientText, roundedText } from "../lib/ratios.ts";
 import type { SuiteOptions } from "../lib/report.ts";
-import { type Spread, spread } from "../lib/stats.ts";
+import { spread } from "../lib/stats.ts";
 import { isthmus, natsServer, withJitLog } from "../lib/systems.ts";
 import { unsettledOf, warmUpMillisOf } from "../lib/warm-up.ts";
 import { type Figures, figuresOf } from "../sidecar/figures.ts";
@@ -75,7 +75,8 @@ function rowsOf(gateways: Measured, tunnels: Measured, { cpuMax, addedMillisMax 
   const cells = (text: (figures: Measured) => string) => ({ nats: text(gateways), isthmus: text(tunnels) });
   const goalOf = (figure: number, max: number | undefined, sign = "") =>
     max === undefined ? {} : { goal: { wanted: `≤ ${sign}${max}`, holds: figure <= max } };
-  const ratio = cpuRatio(gateways, tunnels);
+  const totals = ({ samples }: Measured): number[] => samples.map((one) => cpuMicros(one));
+  const ratio = quotientOf(totals(tunnels), totals(gateways));
   const own = spread(tunnels.samples.map((one) => cpuMicros(one, 2))).median;
   const delays = (["p50", "p99"] as const).map((percentile) => {
     const millis = ({ latency }: Measured): number => latency![percentile] / 1_000;
@@ -83,20 +84,14 @@ function rowsOf(gateways: Measured, tunnels: Measured, { cpuMax, addedMillisMax 
     return { name: `${percentile}, ms`, ...cells((one) => millis(one).toFixed(1)), ...goal };
   });
   return [
-    { name: "CPU µs per message, in all servers", ...cells((one) => figureText(one.cpuMicros!.median)) },
-    { name: "of that, in the tunnels", nats: "", isthmus: figureText(own) },
     {
-      name: "÷ gateways, round by round",
-      nats: "",
-      isthmus: spreadText(ratio),
-      ...goalOf(ratio.median, cpuMax),
+      name: "CPU µs per message, in all servers",
+      ...cells((one) => roundedText(spread(totals(one)).median)),
     },
+    { name: "of that, in the tunnels", nats: "", isthmus: figureText(own) },
+    { name: "÷ gateways", nats: "", isthmus: quotientText(ratio), ...goalOf(ratio.value, cpuMax) },
     ...delays,
   ];
-}
-
-function cpuRatio(gateways: Measured, { samples }: Measured): Spread {
-  return spread(samples.map((one, at) => cpuMicros(one) / cpuMicros(gateways.samples[at]!)));
 }
 
 /** Of the first `count` servers of the path, by default of all. */

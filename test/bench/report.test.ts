@@ -1,7 +1,7 @@
 // The outputs of a report: the answers as text, the plots and the page.
 
 import { expect, test } from "bun:test";
-import { type Ratio, ratioOf } from "../../bench/lib/ratios.ts";
+import { type Ratio, ratioOf, ratiosTable } from "../../bench/lib/ratios.ts";
 import type { AnsweredQuestion, Report, Series, WholeReport } from "../../bench/lib/report.ts";
 import { tablesOf } from "../../bench/report/answers.ts";
 import { chartsOf } from "../../bench/report/charts.ts";
@@ -13,9 +13,7 @@ import { lineChart } from "../../src/cli/load/chart.ts";
 /** A row in which a lower figure is better. `range` has the lowest and highest ratio of the rounds. */
 function rowOf(nats: number | null, isthmus: number, ...range: number[]): Ratio {
   const row = ratioOf("CPU time", "µs", "lower", nats, isthmus);
-  return range.length === 0
-    ? row
-    : { ...row, ratios: { median: row.ratio!, min: range[0]!, max: range[1]! } };
+  return range.length === 0 ? row : { ...row, ratios: { min: range[0]!, max: range[1]! } };
 }
 
 function answerOf(...rows: Ratio[]): AnsweredQuestion {
@@ -218,6 +216,18 @@ test.each<[string, string, string, Ratio]>([
 ])("a row says %p for %p against %p", (verdict, baseline, isthmus, row) => {
   expect(tablesOf(answerOf(row))[0]![1]).toEqual([row.name, baseline, isthmus, verdict]);
   expect(ratioChart([answerOf(row)])).not.toMatch(/NaN|Infinity/);
+});
+
+test("a ratio is the quotient of the two figures as they are shown, whatever the rounds' ratios are", () => {
+  // The rounds' ratios are 3.7, 2.6 and 4.0.
+  const rate = ratioOf("Rate", "/s", "higher", [50_000, 80_900, 71_040], [185_000, 210_340, 284_160]);
+  // Before rounding, the quotient is 8.5.
+  const cpu = ratioOf("CPU", "µs", "lower", 1.054, 0.124);
+  expect(tablesOf(answerOf(rate, cpu))[0]!.slice(1)).toEqual([
+    ["Rate", "71,000/s", "210,000/s", "3.0× better (2.6–4.0)"],
+    ["CPU", "1.05 µs", "0.12 µs", "8.8× better"],
+  ]);
+  expect(ratiosTable([rate], true)).toContain("| 71,000 | 210,000 | /s | 2.96× | 2.60–4.00 |");
 });
 
 test("each baseline has a table whose head names it, also in Markdown", () => {
