@@ -16,7 +16,7 @@ const HELP = `bun run bench [SUITE ...] [options]
 bun run bench --from URL --to URL [options of isthmus bench]
 
 Compares Isthmus with an unmodified nats-server, which is built with Go if necessary. Without SUITE, it
-answers four questions in about five minutes, and writes bench/out/report.html. With SUITE, it prints all
+answers five questions in about five minutes, and writes bench/out/report.html. With SUITE, it prints all
 figures, and writes bench/out/SUITE.html. With --from, it loads your own servers: docs/how-to/load-test.md.
 
 suites

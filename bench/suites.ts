@@ -32,8 +32,8 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   scale: [scale, "each process's share of the work with 1, 2 and 4 pairs of sidecars"],
 };
 
-/** The suites of the default run, in its order. The last two answer one question together. */
-export const DEFAULT_SUITES = ["box", "transition", "sidecar", "tunnel", "shares"];
+/** The suites of the default run, in its order. */
+export const DEFAULT_SUITES = ["box", "shares", "transition", "sidecar", "tunnel"];
 
 /** The suites that can measure Isthmus without a nats-server. */
 const STANDALONE_SUITES = ["transition", "forward"];

@@ -83,13 +83,12 @@ export function reportOf(results: readonly BoxResult[], failures: string[], opti
 function answerOf(result: BoxResult): AnsweredQuestion {
   const loads = result.loads.filter(({ figures }) => isCompared(figures, 1));
   const capacities = result.capacities.filter((each) => isCompared(each.capacities, 1));
-  const rows = loads.flatMap(loadRatios);
+  const rows = [...capacities.map(capacityRatio), ...loads.flatMap(loadRatios)];
   const [nats, ours] = loads.at(-1)?.figures ?? [];
   if (nats !== undefined && ours !== undefined)
     rows.push(
       ratioOf("Memory after these loads and the warm-up", "MiB", "lower", nats.memoryMib, ours.memoryMib),
     );
-  rows.push(...capacities.map(capacityRatio));
   const setup =
     `${result.layout.name} between a remote region, ${EDGE_COUNT} edge servers and ${CLIENT_COUNT} clients, ` +
     "with TLS on its connections and S2 compression to the edges. The region and the edges are each a " +
@@ -98,6 +97,11 @@ function answerOf(result: BoxResult): AnsweredQuestion {
     "it one core, like Isthmus.";
   const notes = [
     "The brackets beside a figure give the median and the 99th percentile of the delay, including the WAN.",
+    ...capacities
+      .slice(0, 1)
+      .map(
+        ({ cores }) => `A capacity per core is extrapolated from the rate with ${percent(cores)} of a core.`,
+      ),
     ...(rows.some(({ isInconclusive }) => isInconclusive)
       ? ["A rate is not compared if a box did not use up its CPU limit, because something else was slower."]
       : []),
@@ -128,9 +132,10 @@ function loadRatios({ load, figures }: LoadResult): Ratio[] {
 
 function capacityRatio({ traffic, cores, underWay, capacities }: LimitedResult): Ratio {
   const [nats, ours] = [capacities[0]!, capacities[1]!];
-  const name = `${traffic.name}, with ${grouped(underWay)} under way: rate with ${percent(cores)} of a core`;
+  const name = `${traffic.name}, with ${grouped(underWay)} under way: capacity per core`;
+  const perCore = ({ perSecond }: Capacity): number[] => perSecond.map((rate) => rate / cores);
   const row = {
-    ...ratioOf(name, "/s", "higher", nats.perSecond, ours.perSecond),
+    ...ratioOf(name, "/s", "higher", perCore(nats), perCore(ours)),
     beside: delaysOf(nats.delay, ours.delay),
   };
   return [nats, ours].every(isSaturated) ? row : { ...row, ratio: null, ratios: null, isInconclusive: true };

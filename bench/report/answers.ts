@@ -16,15 +16,8 @@ export interface Verdict {
   readonly range: string;
 }
 
-/** Joins the answers of suites that have the same question. */
 export function answersOf({ suites }: WholeReport): AnsweredQuestion[] {
-  const answers = suites.flatMap(({ answer }) => (answer?.rows.length ? [answer] : []));
-  return [...Map.groupBy(answers, ({ question }) => question)].map(([question, parts]) => ({
-    question,
-    setup: parts.map(({ setup }) => setup).join(" "),
-    rows: parts.flatMap(({ rows }) => rows),
-    notes: parts.flatMap(({ notes = [] }) => notes),
-  }));
+  return suites.flatMap(({ answer }) => (answer?.rows.length ? [answer] : []));
 }
 
 export function byBaseline({ rows }: AnsweredQuestion) {

@@ -2,7 +2,7 @@
 
 import { lineChart } from "../../src/cli/load/chart.ts";
 import { element, htmlPage, htmlTable } from "../../src/cli/load/html.ts";
-import type { AnsweredQuestion, Report, WholeReport } from "../lib/report.ts";
+import type { AnsweredQuestion, WholeReport } from "../lib/report.ts";
 import { answersOf, tablesOf } from "./answers.ts";
 import { chartsOf } from "./charts.ts";
 import { ratioChart } from "./ratio-chart.ts";
@@ -14,22 +14,14 @@ export function pageOf(report: WholeReport): string {
     ...paragraphs([heading(report).join(". ")]),
     ...(answers.length === 0 ? [] : [ratioChart(answers), ...paragraphs([RANGE_NOTE])]),
     ...paragraphs(footer(report)),
-    ...report.suites.flatMap((suite, at) => [
-      ...(isFirstToAnswer(report.suites, at) ? answerHtml(answers, suite) : []),
-      ...chartsOf(suite).map(lineChart),
-    ]),
+    ...report.suites.flatMap((suite) => [...answerHtml(suite.answer), ...chartsOf(suite).map(lineChart)]),
     element("h2", "All figures"),
     ...report.suites.flatMap(({ suite, text }) => [element("h3", suite), element("pre", text)]),
   ]);
 }
 
-function isFirstToAnswer(suites: readonly Report[], at: number): boolean {
-  return suites.findIndex(({ answer }) => answer?.question === suites[at]!.answer?.question) === at;
-}
-
-function answerHtml(answers: readonly AnsweredQuestion[], suite: Report): string[] {
-  const answer = answers.find(({ question }) => question === suite.answer?.question);
-  if (answer === undefined) return [];
+function answerHtml(answer: AnsweredQuestion | undefined): string[] {
+  if (!answer?.rows.length) return [];
   const { question, setup, notes = [] } = answer;
   return [
     element("h2", question),

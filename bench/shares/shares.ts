@@ -6,7 +6,6 @@ import { type Ratio, ratioOf, ratiosTable } from "../lib/ratios.ts";
 import { type Both, endedBy, type Report, type SuiteOptions, selected } from "../lib/report.ts";
 import { isthmus, natsServer, type System } from "../lib/systems.ts";
 import { together } from "../tunnel/case.ts";
-import { CONGESTED_LINK_QUESTION } from "../tunnel/congested-link.ts";
 import type { Case } from "./case.ts";
 import { EDGE_CASES } from "./edges.ts";
 import { ROUTE_CASES } from "./routes.ts";
@@ -14,9 +13,9 @@ import { ROUTE_CASES } from "./routes.ts";
 const CASES = [...EDGE_CASES, ...ROUTE_CASES];
 
 const SETUP =
-  "In the rows for a box, an edge server sends 12 Mbit/s toward a gateway of 8 Mbit/s, and the other edge " +
-  "server is in the same account. The thin link carries 50 kbit/s, a third of the feed, and the box has a " +
-  "traffic class for the alarms.";
+  "One edge server sends 12 Mbit/s toward a gateway of 8 Mbit/s, while another edge server of the same " +
+  "account sends requests. The thin link carries 50 kbit/s, a third of its feed, and the box has a traffic " +
+  "class for the alarms. The baseline is a nats-server in the box's place, which has no traffic classes.";
 
 type Result = Pick<Report, "leftOut" | "failures"> & { readonly rows: readonly Ratio[] };
 
@@ -34,7 +33,7 @@ export async function run(options: SuiteOptions): Promise<Report> {
   return {
     text: ratiosTable(rows, options.markdown),
     figures: rows,
-    answer: { question: CONGESTED_LINK_QUESTION, setup: SETUP, rows },
+    answer: { question: "What does a box do on a congested link?", setup: SETUP, rows },
     leftOut: results.flatMap(({ leftOut = [] }) => leftOut),
     failures: results.flatMap(({ failures }) => failures),
   };

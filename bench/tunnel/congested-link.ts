@@ -45,8 +45,6 @@ import {
   startJetStream,
 } from "./regions.ts";
 
-export const CONGESTED_LINK_QUESTION = "What happens on a congested link?";
-
 const [SECONDS, QUICK_SECONDS] = [30, 10];
 const JSON_SPEEDUP_MIN = 4;
 const POLL_MILLIS = 500;
@@ -261,7 +259,7 @@ function answerOf(measured: Both<Measured>): AnsweredQuestion {
   });
   const requests = "Requests of the other account";
   return {
-    question: CONGESTED_LINK_QUESTION,
+    question: "What do tunnels do on a congested link?",
     setup:
       `Two regions of ${SERVER_COUNT} nats-servers share a link of 20 Mbit/s, with TLS and a round trip of ` +
       `${ROUND_TRIP_MILLIS} ms. One account fills the link with three JetStream mirrors that catch up, while ` +

@@ -43,17 +43,18 @@ async function benchIn(cwd: string, env: typeof process.env, args: readonly stri
 
 testUnless(
   missing,
-  "the default run answers its four questions, with both figures in every row and a chart of the ratios",
+  "the default run answers its five questions, with both figures in every row and a chart of the ratios",
   async () => {
     const { report, code } = await bench("--rounds", "1", "--seconds", "0.5");
     expect([failuresOf(report), code]).toEqual([[], 0]);
     const answers = answersOf(report);
     expect(answers.map(({ question, rows }) => [question, rows.length])).toEqual([
       ["What does a box carry?", whyNoCpuLimit() === undefined ? 13 : 12],
+      // The thin link needs a packet network.
+      ["What does a box do on a congested link?", whyNoWan() === undefined ? 4 : 1],
       ["How fast are mode transitions?", 5],
       ["What do sidecars cost?", 9],
-      // The thin link needs a packet network.
-      ["What happens on a congested link?", whyNoWan() === undefined ? 9 : 6],
+      ["What do tunnels do on a congested link?", 5],
     ]);
     const rows = answers.flatMap((answer) => answer.rows);
     expect(rows.filter(({ nats, isthmus }) => ![nats, isthmus].every(Number.isFinite))).toEqual([]);
