@@ -37,14 +37,21 @@ export function transitionCases(quick: boolean): Case[] {
   if (quick) return [receiving(1_000, 1), receiving(100, 1_000), sending(100, 1_000, FEW_REMOTES), live];
   return [
     ...SHAPES.map(([accounts, subjects]) => receiving(accounts, subjects)),
+    ...SHAPES.map(([accounts, subjects]) => sending(accounts, subjects, remotesOf(accounts * subjects))),
     receiving(1, 100_000, "new account"),
     live,
-    ...SHAPES.map(([accounts, subjects]) => sending(accounts, subjects, remotesOf(accounts * subjects))),
     sending(1, 100_000, LIVE_REMOTES, true),
     threshold(20, 1_000),
     moving(100_000),
     churn(1_500),
   ];
+}
+
+/** The heading of the table that has the figures of a case. */
+export function headingOf({ kind, spec }: Case): string {
+  if ("live" in spec && spec.live) return "Live messages during a transition";
+  if (kind === "receive") return "Receiving subscriptions";
+  return kind === "send" ? "Sending subscriptions" : "Old servers, failovers and churn";
 }
 
 function remotesOf(lines: number): number {

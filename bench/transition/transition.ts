@@ -16,7 +16,7 @@ import type { Tls } from "../lib/tls.ts";
 import { jitShareOf, unsettledOf, warmUp, warmUpMillisOf } from "../lib/warm-up.ts";
 import { Worker } from "../lib/worker.ts";
 import { answerOf } from "./answer.ts";
-import { type Case, transitionCases } from "./cases.ts";
+import { type Case, headingOf, transitionCases } from "./cases.ts";
 import { type CaseResult, lossesOf, ratiosOf, seriesOf } from "./figures.ts";
 import type { Answer, Question } from "./messages.ts";
 import { accountName, type TestedSystem } from "./remote-region.ts";
@@ -27,9 +27,9 @@ const WARM_UP_ROUND_MILLIS = 500;
 const QUICK_WARM_UP_MILLIS = 1_000;
 
 const METHOD = [
-  "Gateway connections have mutual TLS in both systems; clients connect without TLS.",
-  "Medians, from a new, warmed-up process for each case. Above 1× Isthmus is better.",
-  "range: the lowest and highest ratio of the alternating rounds, if there were several.",
+  "Gateway connections have mutual TLS in both systems, and clients connect without TLS.",
+  "The figures are medians, from new processes for each case. Isthmus is better if the ratio is above 1.",
+  "The range gives the lowest and highest ratio of the alternating rounds, if there were several.",
 ];
 
 export async function run(options: SuiteOptions): Promise<Report> {
@@ -57,8 +57,12 @@ function reportOf(results: CaseResult[], failures: string[], leftOut: string[], 
   const ratios = results.flatMap(ratiosOf);
   // What nats-server loses is reported, but does not fail the run.
   const remarks = results.flatMap((result) => lossesOf(result, "nats"));
+  const tables = [...Map.groupBy(results, ({ spec }) => headingOf(spec))].flatMap(([heading, part]) => [
+    `${isMarkdown ? "### " : ""}${heading}`,
+    ratiosTable(part.flatMap(ratiosOf), isMarkdown),
+  ]);
   return {
-    text: [ratiosTable(ratios, isMarkdown), "", ...remarks, ...METHOD].join("\n"),
+    text: [...tables, ...remarks, METHOD.join("\n")].join("\n\n"),
     figures: ratios,
     answer: answerOf(results),
     series: results.flatMap(seriesOf),
