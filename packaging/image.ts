@@ -84,7 +84,7 @@ async function writeTree(tree: string, architecture: string, executable: string)
   );
   writeFileSync(join(tree, "etc/os-release"), 'ID=debian\nVERSION_ID="12"\n');
   cpSync(executable, join(tree, PROGRAM));
-  cpSync(join(ROOT, "appliance.yaml"), join(tree, CONFIGURATION));
+  cpSync(join(ROOT, "examples/sidecar.yaml"), join(tree, CONFIGURATION));
   cpSync(join(ROOT, "LICENSE"), join(tree, "usr/share/doc/isthmus/LICENSE"));
   await $`mkdir -p run/isthmus .${STATE} && chmod -R u=rwX,go=rX .`.cwd(tree);
   await $`chmod 1777 tmp run/isthmus .${STATE}`.cwd(tree);

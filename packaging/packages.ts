@@ -21,11 +21,13 @@ type Files = Readonly<Record<string, string>>;
 const DOCUMENTS = ["README.md", "explanation", "how-to", "images", "reference", "tutorials"].map(
   (name) => `docs/${name}`,
 );
+const EXAMPLES = ["appliance.yaml", "examples/sidecar.yaml", "examples/west.yaml"];
 const SHARED = ["certificates.sh", "compose/alerts.yaml", "grafana"];
 const UNITS = ["isthmus", "isthmus@", "isthmus-tunnel@", "isthmus-tunnel-start@", "isthmus-tunnel-watch@"];
 
 const COMMON: Files = {
-  "etc/isthmus/appliance.yaml": "appliance.yaml",
+  // The example box would accept any local client without a login, and take the ports of a nats-server.
+  "etc/isthmus/appliance.yaml": "examples/sidecar.yaml",
   "usr/lib/isthmus/tunnel-supervisor": "packaging/tunnel-supervisor",
   ...Object.fromEntries(
     UNITS.map((name) => [`usr/lib/systemd/system/${name}.service`, `packaging/${name}.service`]),
@@ -34,7 +36,10 @@ const COMMON: Files = {
   "usr/share/fish/vendor_completions.d/isthmus.fish": "packaging/completion/isthmus.fish",
   ...Object.fromEntries(SHARED.map((path) => [`${SHARE}/${path}`, `packaging/${path}`])),
   ...Object.fromEntries(
-    ["README.md", "CHANGELOG.md", "SECURITY.md", ...DOCUMENTS].map((path) => [`${DOC}/${path}`, path]),
+    ["README.md", "CHANGELOG.md", "SECURITY.md", ...DOCUMENTS, ...EXAMPLES].map((path) => [
+      `${DOC}/${path}`,
+      path,
+    ]),
   ),
 };
 
@@ -96,9 +101,8 @@ async function writeTree(tree: string, files: Files): Promise<void> {
   for (const [path, source] of Object.entries(files))
     cpSync(resolve(ROOT, source), join(tree, path), { recursive: true });
   writeFileSync(join(tree, DOC, "isthmus.cdx.json"), JSON.stringify(componentList(), null, 2));
-  // The documentation's relative links point to these two paths.
+  // The documentation's relative links point to this path.
   symlinkSync("../../isthmus", join(tree, DOC, "packaging"));
-  symlinkSync("../../isthmus/appliance.yaml", join(tree, DOC, "appliance.yaml"));
   await $`chmod -R u=rwX,go=rX ${tree}`.quiet();
 }
 

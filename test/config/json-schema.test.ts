@@ -80,15 +80,15 @@ function isOf(value: unknown, type: unknown): boolean {
   return type === "integer" ? Number.isInteger(value) : typeof value === type;
 }
 
-const patterns = readdirSync(join(ROOT, "examples/patterns"), { recursive: true, encoding: "utf8" })
+const examples = readdirSync(join(ROOT, "examples"), { recursive: true, encoding: "utf8" })
   .filter((name) => name.endsWith(".yaml"))
-  .map((name) => join("examples/patterns", name));
+  .map((name) => join("examples", name));
 
 test("the file is up to date; bun run generate writes it", () => {
   expect(readFileSync(SCHEMA_FILE, "utf8")).toBe(schemaText());
 });
 
-describe.each(["appliance.yaml", ...patterns])("%s", (name) => {
+describe.each(["appliance.yaml", ...examples])("%s", (name) => {
   const file = join(ROOT, name);
   const text = readFileSync(file, "utf8");
 

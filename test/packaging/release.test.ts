@@ -126,6 +126,7 @@ describeUnless(whyNot, "the release", () => {
       await $`dpkg-deb --raw-extract ${deb} ${root} && cmp ${root}/usr/bin/isthmus ${dir}/${executableOf("arm64")}`;
       const read = (path: string): string => readFileSync(join(root, path), "utf8");
       expect(read("DEBIAN/control")).toContain(`Version: ${PRODUCT_VERSION}\nArchitecture: arm64\n`);
+      expect(read("etc/isthmus/appliance.yaml")).toBe(read("usr/share/doc/isthmus/examples/sidecar.yaml"));
       const inEtc = await $`find etc -type f`.cwd(root).text();
       expect([...read("DEBIAN/conffiles").match(/etc.*/g)!].sort()).toEqual(inEtc.trim().split("\n").sort());
       const pages = [...new Bun.Glob("usr/share/doc/isthmus/**/*.md").scanSync(root)];

@@ -1,25 +1,30 @@
-// The shipped appliance.yaml is short, works as the sidecar of a nats-server, and the commands find its
-// admin socket without flags.
+// The README's commands work with appliance.yaml. The example sidecar, which the packages install, works with
+// a nats-server, and the commands find its admin socket without flags.
 
 import { afterEach, beforeEach, expect, setDefaultTimeout, test } from "bun:test";
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { connect } from "@nats-io/transport-node";
+import { $ } from "bun";
 import { loadText } from "../../../src/config/load.ts";
 import { isthmus } from "../../lab/admin.ts";
 import { ISTHMUS_COMMAND, startWithFile } from "../../lab/member.ts";
+import { blocksOf, readPage, sectionOf } from "../../lab/page.ts";
 import { onFreePorts } from "../../lab/ports.ts";
-import { guardProcesses, type ServerProcess } from "../../lab/process.ts";
+import { guardProcesses, ServerProcess } from "../../lab/process.ts";
 import { ALLOWED_SKIPS, testUnless, whyNoMountNamespace } from "../../lab/skip.ts";
+import { findNatsCli, whyNoNatsCli } from "../../lab/tools/nats-cli.ts";
 import { findNatsServer, REPO_ROOT, whyMissing } from "../../lab/tools/nats-server.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
 import { eventually } from "../../lab/wait.ts";
+import { ISOLATED } from "../../lab/wan/lan.ts";
+import { whyNoWan } from "../../lab/wan/wan.ts";
 
 setDefaultTimeout(60_000);
 guardProcesses();
 
-const TEXT = readFileSync(join(REPO_ROOT, "appliance.yaml"), "utf8");
+const TEXT = readPage("examples/sidecar.yaml");
 
 let dir: string;
 let started: ServerProcess[];
@@ -45,7 +50,7 @@ function askSocket(...prefix: readonly string[]): string {
   return `${stdout}${stderr}`;
 }
 
-test("it has no warnings, and listens on the loopback address beside a nats-server", () => {
+test("the sidecar has no warnings, and listens on the loopback address beside a nats-server", () => {
   const { configuration, warnings } = loadText(TEXT, "appliance.yaml", { environment: {} });
   expect(warnings).toEqual([]);
   const { client, monitor, gateway } = configuration;
@@ -102,6 +107,33 @@ testUnless(installed, "outside a service, the socket is in the home folder until
   expect(existsSync(join(dir, ".isthmus.sock"))).toBe(false);
   const homeless = ["env", "HOME=/dev/null/none", ...ISTHMUS_COMMAND, "-c", join(dir, "appliance.yaml")];
   expect(`${Bun.spawnSync(homeless, { timeout: 20_000 }).stderr}`).toContain("set admin to a path instead");
+});
+
+testUnless(installed ?? whyNoWan() ?? whyNoNatsCli(), "the README's boxes work as it says", async () => {
+  for (const name of ["appliance.yaml", "examples"]) symlinkSync(join(REPO_ROOT, name), join(dir, name));
+  await Bun.write(join(dir, "dist/isthmus"), `#!/bin/sh\nexec ${ISTHMUS_COMMAND.join(" ")} "$@"\n`);
+  chmodSync(join(dir, "dist/isthmus"), 0o755);
+  // The first command gets a network namespace and the others join it, so that they can use the real ports.
+  const shell = (line: string) => [
+    ...(started.length === 0 ? ISOLATED : ["nsenter", "--net", `--target=${started[0]!.pid}`]),
+    ...["env", "-i", `HOME=${dir}`, `PATH=${dirname(findNatsCli()!)}:/usr/bin:/bin`, "sh", "-c", line],
+  ];
+  const ready = /Server is ready|Subscribing on/;
+  let output = "";
+  for (const { marks, text } of blocksOf(sectionOf(readPage("README.md"), "Try it"))) {
+    if (marks.includes("run")) output = await $`${shell(text)}`.cwd(dir).text();
+    if (!marks.includes("start")) continue;
+    started.push(await ServerProcess.start({ name: text, command: shell(`exec ${text}`), cwd: dir, ready }));
+    // A reader is slower than the regions, which need a moment to connect.
+    const healthy = text.includes("west") ? /^no problems.*^west +up /ms : /^no problems/;
+    await eventually(async () =>
+      expect(await $`${shell("dist/isthmus status")}`.cwd(dir).text()).toMatch(healthy),
+    );
+  }
+  const [east, subscriber, west] = started;
+  await eventually(() => expect(subscriber!.log).toMatch(/^hello$.*^hello from west$/ms));
+  expect(output).toMatch(/ COMPRESSION .*\nto east .* [78]\d(?:\.\d)? kB +0 B$/m);
+  expect(east!.log + west!.log).not.toMatch(/\[(?:WRN|ERR)\]/);
 });
 
 const noMount = whyNoMountNamespace();
