@@ -1,6 +1,6 @@
-// `isthmus demo`: shows a gateway box with a leaf node, and then runs the same load through plain gateways
-// and through tunnels, until it is interrupted. Every figure that it prints is measured, by its clients, its
-// simulated WAN or the servers' monitoring ports.
+// `isthmus demo`: compares a gateway box with a nats-server in its place, shows routing by interest, and then
+// runs the same load through plain gateways and through tunnels, until it is interrupted. Every figure that
+// it prints is measured, by its clients, its simulated WAN or the servers' monitoring ports.
 //
 // Most modules in ./demo are imported on demand, so that a server never loads them or the client library.
 
@@ -8,7 +8,7 @@ import { realpathSync } from "node:fs";
 import { isTestedNats } from "../lib/version.ts";
 import { bytes, grouped } from "../monitoring/api/format.ts";
 import type { Command, Invocation } from "./command.ts";
-import type { Comparison, OrderCounts } from "./demo/comparison.ts";
+import type { Comparison, CopyFigures } from "./demo/comparison.ts";
 import type { GatewayBox } from "./demo/gateway-box.ts";
 import { NatsServers, VERSION_MIN } from "./demo/nats-servers.ts";
 import { FreePorts, portOf } from "./demo/ports.ts";
@@ -19,26 +19,27 @@ import { ownCommand } from "./own-command.ts";
 const ORDERS = 100;
 /** The third batch of clicks passes the box's threshold, and the fourth shows the effect. */
 const [CLICK_BATCHES, CLICKS_PER_BATCH] = [4, 400];
-const ARCHIVE_BYTES = 8_000_000;
+const BURST_BYTES = 4_000_000;
+const ARCHIVE_BYTES = 5_000_000;
 const SLOW_MILLIS = 1_000;
 const OUTAGE_MILLIS = 3_000;
-const LABEL_COLUMNS = 44;
-const CELL_COLUMNS = 16;
+const LABEL_COLUMNS = 42;
+const CELL_COLUMNS = 18;
 
-const BOX_INTRODUCTION = `An Isthmus gateway box in east connects an edge server to the region west:
+const BOX_INTRODUCTION = `An Isthmus gateway box in east connects two edge servers to the region west:
 
-                 leaf node                   gateway
-  shop ── edge ───────────── Isthmus ═════════ WAN ═════════ west ── warehouse`;
+  shop ───── quiet edge ──┬── Isthmus ═══════ WAN ═══════ west ── warehouse
+  archive ── noisy edge ──┘`;
 
 const TUNNEL_INTRODUCTION = `Isthmus can also run as a tunnel, which carries the gateway connections between
-nats-servers. Two more super-clusters now get the same load:
+nats-servers. Two super-clusters get the same orders and requests:
 
   plain gateways   shop ── east ════════════ WAN ════════════ west ── warehouse
   with tunnels     shop ── east ── Isthmus ═ WAN ═ Isthmus ── west ── warehouse`;
 
 const SIMULATION_NOTE = `This demo simulates nats-server with Isthmus itself, with its WAN features
-turned off. For real servers and a JetStream mirror, put nats-server ${VERSION_MIN} or
-later on the PATH, or use --nats-server FILE.`;
+turned off, so the "simulated" columns do not measure nats-server. For real
+servers, put nats-server ${VERSION_MIN} or later on the PATH, or use --nats-server FILE.`;
 
 const UNTESTED_NOTE = `Isthmus is not tested with this version, so the tunnels turn off fair queueing,
 and the shop's requests will wait behind the transfer.`;
@@ -48,7 +49,7 @@ const PORT_TAKEN = "Another program took this port after the demo had chosen it.
 type Say = (text: string) => void;
 
 export const DEMO: Command = {
-  help: "Show a gateway box on this machine, and compare tunnels with plain gateways",
+  help: "Compare a gateway box and tunnels with plain NATS on this machine",
   words: [],
   flags: [
     {
@@ -96,11 +97,20 @@ function describeServers(found: NatsServers | string): string {
 
 async function show(real: NatsServers | null, ports: FreePorts, say: Say): Promise<void> {
   const { SIMULATED } = await import("./demo/server.ts");
-  const { BYTES_PER_SECOND, ROUND_TRIP_MILLIS } = await import("./demo/wan.ts");
+  const { BYTES_PER_SECOND, LINK, ROUND_TRIP_MILLIS } = await import("./demo/wan.ts");
   const megabits = BYTES_PER_SECOND / 125_000;
   say(`\nThe WAN is simulated, at ${megabits} Mbit/s with a round trip of ${ROUND_TRIP_MILLIS} ms.`);
-  const box = await showBox(real ?? SIMULATED, ports, say);
-  const sides = await showComparison(real ?? SIMULATED, ports, say);
+  say(
+    "max_rate" in LINK
+      ? "The box and the tunnels have this rate as their max_rate."
+      : "Fair queueing has no effect here, because max_rate needs Linux.",
+  );
+  // A column's title must never attribute the figures of a simulation to nats-server.
+  const [server, gateways] = real
+    ? ["nats-server", "plain gateways"]
+    : ["simulated server", "simulated gateways"];
+  const box = await showBox(real ?? SIMULATED, server, ports, say);
+  const sides = await showTunnels(real ?? SIMULATED, gateways, ports, say);
   const program = programName();
   say(`
 The demo runs until you press Ctrl-C. Open a dashboard, or try these commands
@@ -112,20 +122,24 @@ The ${name}: http://${dashboard}/ui/
   ${program} traffic --url http://${dashboard}`);
 }
 
-async function showBox(kind: ServerKind, ports: FreePorts, say: Say): Promise<GatewayBox> {
+async function showBox(kind: ServerKind, baseline: string, ports: FreePorts, say: Say): Promise<GatewayBox> {
   const { DASHBOARD_PORT, GatewayBox, THRESHOLD } = await import("./demo/gateway-box.ts");
-  const box = await GatewayBox.start(kind, ports);
+  const box = await GatewayBox.start(kind, ports, BURST_BYTES);
   if (portOf(box.dashboard) !== DASHBOARD_PORT)
     say(`Port ${DASHBOARD_PORT} is in use, so the dashboard is on port ${portOf(box.dashboard)}.`);
+  say(`
+1. The noisy edge sends ${bytes(BURST_BYTES)} at once, while the shop sends requests to the
+   warehouse in the same account. On the left, a server replaces the box.
+${row("", [baseline, "Isthmus box"])}`);
+  showCongestion(await box.congestLink(), say);
   await showInterest(box, say);
-  say("\n2. The shop sends a request to the warehouse, and the reply comes back.");
-  say(row("   round trip", [seconds(await box.openShop())]));
+  box.openShop();
   await showModeTransition(box, THRESHOLD, say);
   return box;
 }
 
 async function showInterest(box: GatewayBox, say: Say): Promise<void> {
-  say("\n1. The shop publishes orders, which cross only while west has a subscriber.");
+  say("\n2. The shop publishes orders, which cross only while west has a subscriber.");
   say(row("", ["crossed the WAN", "received"]));
   for (const [label, isWanted] of [
     ["nobody subscribes", false],
@@ -154,45 +168,35 @@ ${row("", ["crossed the WAN"])}`);
   }
 }
 
-async function showComparison(kind: ServerKind, ports: FreePorts, say: Say): Promise<Comparison> {
+async function showTunnels(
+  kind: ServerKind,
+  baseline: string,
+  ports: FreePorts,
+  say: Say,
+): Promise<Comparison> {
   const { Comparison } = await import("./demo/comparison.ts");
-  const { KNOWS_RATE } = await import("./demo/super-cluster.ts");
-  const rate = KNOWS_RATE
-    ? "The tunnels have the WAN's rate as their max_rate."
-    : "Fair queueing has no effect here, because max_rate needs Linux.";
-  say(`
-${TUNNEL_INTRODUCTION}
-
-${rate}
-The shop sends live traffic throughout: orders, and requests for stock levels.`);
+  say(`\n${TUNNEL_INTRODUCTION}`);
   const sides = await Comparison.start(kind, ports, ARCHIVE_BYTES);
-  say(`\n${row("", ["plain gateways", "with tunnels"])}`);
-  await showCongestedLink(sides, kind.hasJetStream, say);
-  say("5. West has two servers. The one that receives the orders restarts.");
-  say(lostRow(await sides.restartRemoteServer()));
-  say(`6. The WAN drops all connections and stays down for ${OUTAGE_MILLIS / 1_000} s.`);
-  say(lostRow(await sides.disconnectWan(OUTAGE_MILLIS)));
-  say(row("7. Total bytes that crossed the WAN", sides.crossedBytes.map(bytes)));
+  const means = kind.hasJetStream ? "with a JetStream mirror" : "in one burst of messages";
+  say(`\n${row("", [baseline, "with tunnels"])}`);
+  say(`4. Another tenant transfers ${bytes(ARCHIVE_BYTES)} of JSON ${means}.`);
+  showCongestion(await sides.congestLink(), say);
+  say(`5. The WAN drops all connections and stays down for ${OUTAGE_MILLIS / 1_000} s.`);
+  const orders = (await sides.disconnectWan(OUTAGE_MILLIS)).map(({ lost, sent }) => `${lost} of ${sent}`);
+  say(row("   shop's orders lost", orders));
+  say(row("6. Total bytes that crossed the WAN", sides.crossedBytes.map(bytes)));
   return sides;
 }
 
-async function showCongestedLink(sides: Comparison, hasMirror: boolean, say: Say): Promise<void> {
-  const means = hasMirror ? "with a JetStream mirror" : "in one burst of messages";
-  say(`4. Another tenant transfers ${bytes(ARCHIVE_BYTES)} of JSON ${means}.`);
-  const found = await sides.congestLink();
+function showCongestion(found: readonly CopyFigures[], say: Say): void {
   const slow = found.map(({ requestMillis: all }) => {
     return `${all.filter((millis) => millis > SLOW_MILLIS).length} of ${all.length}`;
   });
   const slowest = found.map(({ requestMillis }) => seconds(Math.max(0, ...requestMillis)));
   const copy = found.map(({ copyMillis }) => seconds(copyMillis));
-  say(row("   transfer time", copy));
   say(row(`   shop's requests slower than ${SLOW_MILLIS / 1_000} s`, slow));
   say(row("   shop's slowest request", slowest));
-}
-
-function lostRow(sides: readonly OrderCounts[]): string {
-  const cells = sides.map(({ lost, sent }) => `${lost} of ${sent}`);
-  return row("   shop's orders lost", cells);
+  say(row("   transfer time", copy));
 }
 
 function row(label: string, cells: readonly (string | number)[]): string {

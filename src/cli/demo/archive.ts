@@ -1,9 +1,8 @@
-// The demo's tenant that congests the link. It copies its events from east to west, with a JetStream mirror
-// if the servers have JetStream, and otherwise as one burst of messages.
+// The transfer that congests the link. It copies events from east to west, either with a JetStream mirror or
+// as one burst of messages.
 
 import type { NatsConnection } from "@nats-io/transport-node";
 import { eventOf } from "./events.ts";
-import type { SuperCluster } from "./super-cluster.ts";
 import { until } from "./wait.ts";
 
 const SUBJECT = "archive.events";
@@ -30,8 +29,11 @@ export function archiveOf(bytes: number): Uint8Array[] {
 }
 
 /** Resolves when a stream in east has the messages. */
-export async function prepareMirror(side: SuperCluster, messages: readonly Uint8Array[]): Promise<Copy> {
-  const [east, west] = [await side.connect("east", "ARCHIVE"), await side.connect("west", "ARCHIVE")];
+export async function prepareMirror(
+  east: NatsConnection,
+  west: NatsConnection,
+  messages: readonly Uint8Array[],
+): Promise<Copy> {
   const hasAll = async (client: NatsConnection, stream: string): Promise<boolean> =>
     (await call(client, `INFO.${stream}`)).state?.messages === messages.length;
   await create(east, "EVENTS", { subjects: [SUBJECT], placement: { cluster: "east" } });
@@ -46,8 +48,11 @@ export async function prepareMirror(side: SuperCluster, messages: readonly Uint8
 }
 
 /** Resolves when east knows of the subscriber in west. */
-export async function prepareBurst(side: SuperCluster, messages: readonly Uint8Array[]): Promise<Copy> {
-  const [east, west] = [await side.connect("east", "ARCHIVE"), await side.connect("west", "ARCHIVE")];
+export async function prepareBurst(
+  east: NatsConnection,
+  west: NatsConnection,
+  messages: readonly Uint8Array[],
+): Promise<Copy> {
   let arrived = 0;
   west.subscribe(SUBJECT, { callback: () => void arrived++ });
   // Interest propagates in order, so a response on this later subscription proves that the first has arrived.

@@ -8,18 +8,21 @@ import { Shop } from "./shop.ts";
 import { SuperCluster } from "./super-cluster.ts";
 import { until } from "./wait.ts";
 
-/** After a fault, this many new orders must arrive on each side before the missing ones count as lost. */
+/** After the outage, this many new orders must arrive on each side before the missing ones count as lost. */
 const SETTLED_ORDERS = 50;
 
-interface Side {
-  readonly cluster: SuperCluster;
+export interface SideTraffic {
   readonly shop: Shop;
   readonly copy: Copy;
 }
 
+interface Side extends SideTraffic {
+  readonly cluster: SuperCluster;
+}
+
 export interface CopyFigures {
   readonly copyMillis: number;
-  /** The latency of each request that was sent before both super-clusters had finished copying the archive.
+  /** The latency of each request that was sent before both sides had finished copying the archive.
    *  It is infinite if no response came. */
   readonly requestMillis: readonly number[];
 }
@@ -27,6 +30,20 @@ export interface CopyFigures {
 export interface OrderCounts {
   readonly sent: number;
   readonly lost: number;
+}
+
+/** Starts the copy on all sides at once, and measures the requests of their running shops meanwhile. */
+export async function congest(sides: readonly SideTraffic[]): Promise<CopyFigures[]> {
+  const requests = sides.map(({ shop }) => {
+    const times: Promise<number>[] = [];
+    shop.onRequest = (millis) => void times.push(millis);
+    return times;
+  });
+  const from = performance.now();
+  const copies = await Promise.all(sides.map(({ copy }) => copy().then(() => performance.now() - from)));
+  for (const { shop } of sides) shop.onRequest = () => {};
+  const times = await Promise.all(requests.map((each) => Promise.all(each)));
+  return copies.map((copyMillis, at) => ({ copyMillis, requestMillis: times[at]! }));
 }
 
 export class Comparison {
@@ -37,8 +54,10 @@ export class Comparison {
     const sides = await Promise.all(
       [false, true].map(async (hasTunnels) => {
         const cluster = await SuperCluster.start(kind, ports, hasTunnels);
-        const [east, west] = [await cluster.connect("east", "SHOP"), await cluster.connect("west", "SHOP")];
-        const [shop, copy] = await Promise.all([Shop.open(east, west), prepare(cluster, messages)]);
+        const clientsOf = (account: "SHOP" | "ARCHIVE") =>
+          Promise.all([cluster.connect("east", account), cluster.connect("west", account)]);
+        const shop = await Shop.open(...(await clientsOf("SHOP")));
+        const copy = await prepare(...(await clientsOf("ARCHIVE")), messages);
         return { cluster, shop, copy };
       }),
     );
@@ -59,32 +78,13 @@ export class Comparison {
     return this.sides.map(({ cluster }) => cluster.wan.crossedBytes);
   }
 
-  async congestLink(): Promise<CopyFigures[]> {
-    const requests = this.sides.map(({ shop }) => {
-      const times: Promise<number>[] = [];
-      shop.onRequest = (millis) => void times.push(millis);
-      return times;
-    });
-    const from = performance.now();
-    const copies = await Promise.all(
-      this.sides.map(({ copy }) => copy().then(() => performance.now() - from)),
-    );
-    for (const { shop } of this.sides) shop.onRequest = () => {};
-    const times = await Promise.all(requests.map((each) => Promise.all(each)));
-    return copies.map((copyMillis, at) => ({ copyMillis, requestMillis: times[at]! }));
+  congestLink(): Promise<CopyFigures[]> {
+    return congest(this.sides);
   }
 
-  restartRemoteServer(): Promise<OrderCounts[]> {
-    return this.#ordersDuring(({ remoteServer }) => remoteServer.restart());
-  }
-
-  disconnectWan(millis: number): Promise<OrderCounts[]> {
-    return this.#ordersDuring(({ wan }) => wan.disconnect(millis));
-  }
-
-  /** Injects a fault, and counts the orders sent and lost from just before it until both sides deliver
-   *  again. */
-  async #ordersDuring(fault: (cluster: SuperCluster) => Promise<void>): Promise<OrderCounts[]> {
+  /** Takes the WAN down for `millis`, and counts the orders sent and lost from just before the outage until
+   *  both sides deliver again. */
+  async disconnectWan(millis: number): Promise<OrderCounts[]> {
     const { shop: counter } = this.sides[0]!;
     const first = counter.ordered;
     const arrivals = this.sides.map(({ shop }) => {
@@ -97,9 +97,9 @@ export class Comparison {
       const isDone = (numbers: Set<number>) => [...numbers].filter((each) => each >= from).length >= count;
       return until("the orders did not arrive", () => arrivals.every(isDone));
     };
-    // Wait first, so that the orders in flight at the time of the fault are among those counted.
+    // Wait first, so that the orders in flight at the time of the outage are among those counted.
     await haveArrived(1);
-    await Promise.all(this.sides.map(({ cluster }) => fault(cluster)));
+    await Promise.all(this.sides.map(({ cluster }) => cluster.wan.disconnect(millis)));
     await haveArrived(1);
     const end = counter.ordered;
     await haveArrived(SETTLED_ORDERS);

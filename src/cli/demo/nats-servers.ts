@@ -2,21 +2,21 @@
 
 import { causeOf, withResolvedPath } from "../../lib/system-error.ts";
 import { isAtLeast } from "../../lib/version.ts";
-import type { DemoSettings, Server, ServerKind } from "./server.ts";
+import type { DemoSettings, ServerKind } from "./server.ts";
 import { until } from "./wait.ts";
 
-/** A tunnel's failover needs nats-server 2.9 or later. */
+/** Older servers start in optimistic mode, in which the demo's unwanted orders would cross the WAN. */
 export const VERSION_MIN = "2.9";
 const VERSION_MILLIS = 10_000;
 
-/** A shell script that runs the nats-server $0 with the configuration $1 in a temporary folder. Each line of
- *  input restarts the server. The input closes when the demo ends, even by SIGKILL, and the script then kills
- *  the server and removes the folder. */
+/** A shell script that runs the nats-server $0 with the configuration $1 in a temporary folder. Its input
+ *  closes when the demo ends, even by SIGKILL, and the script then kills the server and removes the
+ *  folder. */
 const SUPERVISOR = `trap '' HUP INT TERM PIPE
 folder=$(mktemp -d "\${TMPDIR:-/tmp}/isthmus-demo.XXXXXX") && cd "$folder" || exit
 folder=$PWD
 printf %s "$1" > nats.conf
-while "$0" -c nats.conf & read -r _; do kill $!; wait; done
+"$0" -c nats.conf & read -r _
 kill -KILL $!; wait; cd /; rm -rf "$folder"`;
 
 export class NatsServers implements ServerKind {
@@ -52,7 +52,7 @@ export class NatsServers implements ServerKind {
 
   /** Throws an Error with the server's error message if it cannot start, for example because a port is in
    *  use. */
-  async start(settings: DemoSettings): Promise<Server> {
+  async start(settings: DemoSettings): Promise<void> {
     // Ctrl-C can come while the demo is still starting servers, and `stop` would not wait for this one.
     if (this.#isStopped) throw new Error("the demo has ended");
     const conf = JSON.stringify(settings);
@@ -63,15 +63,7 @@ export class NatsServers implements ServerKind {
       detached: true,
     });
     this.#supervisors.push(supervisor);
-    const nextStart = followLog(`nats-server ${settings.server_name}`, supervisor.stderr);
-    await nextStart();
-    return {
-      async restart() {
-        const started = nextStart();
-        supervisor.stdin.write("\n");
-        await Promise.all([supervisor.stdin.flush(), started]);
-      },
-    };
+    await started(`nats-server ${settings.server_name}`, supervisor.stderr);
   }
 
   /** Resolves when all servers and their folders are gone. */
@@ -82,21 +74,18 @@ export class NatsServers implements ServerKind {
   }
 }
 
-/** Reads a server's log. Returns a function that waits until the log next says that the server is ready. */
-function followLog(name: string, stream: ReadableStream<Uint8Array>): () => Promise<void> {
+/** Resolves when a server's log says that it is ready. The rest of the log is read and discarded, so that
+ *  the server never blocks on it. */
+async function started(name: string, stream: ReadableStream<Uint8Array>): Promise<void> {
   let log = "";
-  let isStarting = false;
+  const isReady = () => log.includes("Server is ready");
   void (async () => {
-    for await (const chunk of stream) if (isStarting) log += Buffer.from(chunk).toString();
+    for await (const chunk of stream) if (!isReady()) log += Buffer.from(chunk).toString();
   })();
-  return async () => {
-    [log, isStarting] = ["", true];
-    await until(`${name} did not start`, () => {
-      // Configuration errors and shell errors lack the "[pid]" prefix of ordinary log lines.
-      const failure = /(?<=\[FTL\] ).*|^[^[\n].*/m.exec(log);
-      if (failure !== null) throw new Error(`${name} did not start: ${failure[0]}`);
-      return log.includes("Server is ready");
-    });
-    isStarting = false;
-  };
+  await until(`${name} did not start`, () => {
+    // Configuration errors and shell errors lack the "[pid]" prefix of ordinary log lines.
+    const failure = /(?<=\[FTL\] ).*|^[^[\n].*/m.exec(log);
+    if (failure !== null) throw new Error(`${name} did not start: ${failure[0]}`);
+    return isReady();
+  });
 }

@@ -1,9 +1,9 @@
 // Allocates the demo's addresses, which are all on the loopback interface.
 //
 // The servers' configurations contain each other's ports, so each port is chosen some time before its server
-// listens on it, and is free again while that server restarts. Two rules keep it from being taken meanwhile.
-// It lies below the ephemeral range, from which the kernel assigns ports to other sockets. It also lies in a
-// block that this demo has claimed, by listening on the block's first port.
+// listens on it. Two rules keep it from being taken meanwhile. It lies below the ephemeral range, from which
+// the kernel assigns ports to other sockets. It also lies in a block that this demo has claimed, by listening
+// on the block's first port.
 
 import { listenError, type SystemError } from "../../lib/system-error.ts";
 

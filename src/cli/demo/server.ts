@@ -15,45 +15,30 @@ export interface DemoSettings {
   readonly [key: string]: unknown;
 }
 
-export interface Server {
-  /** Stops the server as SIGTERM does, starts it again, and resolves when it listens. */
-  restart(): Promise<void>;
-}
-
 /** Starts nats-servers, which are either real or simulated. */
 export interface ServerKind {
   readonly hasJetStream: boolean;
   /** Resolves when the server listens. */
-  start(settings: DemoSettings): Promise<Server>;
+  start(settings: DemoSettings): Promise<void>;
 }
 
-/** Simulates nats-servers with Isthmus servers, whose compression and resumption are turned off. Their fair
- *  queue stays on, but never has a backlog to reorder, because the simulated WAN and a tunnel both accept all
- *  bytes at once. */
+/** Simulates nats-servers with Isthmus servers, without compression, resumption and fair queueing. */
 export const SIMULATED: ServerKind = {
   hasJetStream: false,
   async start(plain) {
-    const gateway = plain.gateway && { ...plain.gateway, link: { compression: "off", resume: false } };
+    const link = { compression: "off", resume: false, fair_queue: false };
+    const gateway = plain.gateway && { ...plain.gateway, link };
     // With route compression, the server would extract its compressor into the temporary folder.
     const cluster = plain.cluster && { ...plain.cluster, compression: "off" };
-    const settings = { ...plain, ...(gateway && { gateway }), ...(cluster && { cluster }) };
-    let server = await startIsthmus(settings);
-    return {
-      async restart() {
-        await server.stop();
-        server = await startIsthmus(settings);
-      },
-    };
+    await startIsthmus({ ...plain, ...(gateway && { gateway }), ...(cluster && { cluster }) });
   },
 };
 
 /** Resolves when the server listens. It writes no file. */
-export async function startIsthmus(settings: DemoSettings): Promise<IsthmusServer> {
+export async function startIsthmus(settings: DemoSettings): Promise<void> {
   const text = JSON.stringify({ ...settings, log_file: "/dev/null" });
   const load = () => loadText(text, settings.server_name, { environment: {} });
-  const server = new IsthmusServer(load(), async () => load());
-  await server.start();
-  return server;
+  await new IsthmusServer(load(), async () => load()).start();
 }
 
 /** Connects a client to the server at `address`. In the demo, each user's name is also its password. */

@@ -23,27 +23,29 @@ export class Shop {
       callback: (_, order) => shop.onOrder(order.json<{ id: number }>().id),
     });
     warehouse.subscribe("stock.check", { callback: (_, request) => void request.respond('{"in_stock":42}') });
-    await until("the warehouse did not respond", async () => Number.isFinite(await shop.request("", 2_000)));
+    await until("the warehouse did not respond", async () => Number.isFinite(await shop.#request("", 2_000)));
     return shop;
   }
 
-  /** Sends the same 50 orders and 10 requests per second from each shop until the process ends. */
-  static run(shops: readonly Shop[]): void {
+  /** Sends the same 50 orders and 10 requests per second from each shop. Returns a function that stops
+   *  them. */
+  static run(shops: readonly Shop[]): () => void {
     let id = 0;
-    setInterval(() => {
+    const timer = setInterval(() => {
       const event = eventOf(id++);
       for (const shop of shops) {
         shop.client.publish("orders.created", event);
         shop.ordered = id;
-        if (id % TICKS_PER_REQUEST === 0) shop.onRequest(shop.request(event));
+        if (id % TICKS_PER_REQUEST === 0) shop.onRequest(shop.#request(event));
       }
     }, TICK_MILLIS);
+    return () => clearInterval(timer);
   }
 
   private constructor(private readonly client: NatsConnection) {}
 
   /** Sends a request to the warehouse. Returns its latency in milliseconds, or infinity after `timeout`. */
-  request(event: string, timeout = STEP_MILLIS): Promise<number> {
+  #request(event: string, timeout = STEP_MILLIS): Promise<number> {
     const from = performance.now();
     return this.client.request("stock.check", event, { timeout }).then(
       () => performance.now() - from,

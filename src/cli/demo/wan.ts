@@ -8,6 +8,10 @@ import { type FreePorts, LOOPBACK, portOf } from "./ports.ts";
 export const ROUND_TRIP_MILLIS = 80;
 /** The rate of each connection in each direction. The demo never saturates more than one connection. */
 export const BYTES_PER_SECOND = 1_000_000;
+/** Isthmus can prioritize only the messages that queue up inside it. On a real network, TCP's congestion
+ *  control causes that queue. The simulated WAN has no such backpressure, so the box and the tunnels get its
+ *  rate as their `max_rate`, which needs Linux. */
+export const LINK = process.platform === "linux" ? { max_rate: BYTES_PER_SECOND } : {};
 /** Large writes are delivered in chunks of this size, so that they arrive gradually. */
 const CHUNK_BYTES = 16 * 1024;
 

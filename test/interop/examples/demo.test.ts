@@ -92,6 +92,24 @@ afterAll(async () => {
 });
 
 function testScenes(kind: keyof typeof demos, transfer: string): void {
+  test("the quiet edge's requests wait behind the noisy edge, and overtake it with a box", () => {
+    const [plainSlowest, boxSlowest] = rowsOf(demos[kind], "slowest request")[0]!;
+    const [plainSlow, plainAll, boxSlow, boxAll] = rowsOf(demos[kind], "slower than 1 s")[0]!;
+    // The WAN's rate and delay are lower bounds, which no load on the machine can break.
+    expect(Math.min(...rowsOf(demos[kind], "transfer time")[0]!)).toBeGreaterThan(4);
+    expect(boxSlowest).toBeGreaterThanOrEqual(0.08);
+    expect(boxSlowest).toBeLessThan(plainSlowest!);
+    expect(plainSlow).toBeGreaterThan(plainAll! / 4);
+    expect(boxSlow).toBeLessThan(plainSlow! / 2);
+    expect(boxAll).toBe(plainAll!);
+  });
+
+  test("the titles of the columns say whether the other servers are simulated", () => {
+    expect(demos[kind].log.match(/\S.*?(?= +(?:Isthmus box|with tunnels)$)/gm)).toEqual<string[]>(
+      kind === "real" ? ["nats-server", "plain gateways"] : ["simulated server", "simulated gateways"],
+    );
+  });
+
   test("orders from the edge cross the box only while west has a subscriber", () => {
     // Each row has the orders that crossed, that were published, and that the warehouse received.
     expect(rowsOf(demos[kind], "subscribes")).toEqual([
@@ -101,46 +119,40 @@ function testScenes(kind: keyof typeof demos, transfer: string): void {
     ]);
   });
 
-  test("a reply comes back to the edge across the WAN", () => {
-    // The WAN's delay is a lower bound, which no load on the machine can break.
-    expect(rowsOf(demos[kind], "round trip")[0]![0]).toBeGreaterThanOrEqual(0.08);
-  });
-
   test("unwanted messages cross until the box has rejected 1,000 subjects, and then no longer", () => {
     expect(rowsOf(demos[kind], "Optimistic").flat()).toEqual([400, 400, 400, 400]);
     expect(rowsOf(demos[kind], "switching to Interest-Only")[0]![0]).toBeGreaterThan(200);
     expect(rowsOf(demos[kind], "  Interest-Only")).toEqual([[0, 400]]);
   });
 
-  test("the box stays connected to the edge server and to west", async () => {
+  test("the box stays connected to the edge servers and to west", async () => {
     const [url] = /(?<=^The box: ).*(?=\/ui\/$)/m.exec(demos[kind].log)!;
     const { leafs } = (await (await fetch(`${url}/leafz`)).json()) as Leafz;
     const { outbound_gateways } = (await (await fetch(`${url}/gatewayz`)).json()) as Gatewayz;
     const version = kind === "real" ? findNatsServer("2.15")!.version : expect.any(String);
-    expect(leafs).toMatchObject([{ name: "edge-1", version }]);
+    const edges = leafs.toSorted((a, b) => a.name.localeCompare(b.name));
+    expect(edges).toMatchObject(["edge-1", "edge-2"].map((name) => ({ name, version })));
     expect(outbound_gateways).toMatchObject({ west: { server_name: "west-1", version } });
   });
 
   test("requests wait behind the transfer with gateways, and overtake it with tunnels", async () => {
     await eventually(() => expect(demos[kind].log).toContain(transfer));
-    const [plainCopy] = rowsOf(demos[kind], "transfer time")[0]!;
-    const [plainSlowest, tunnelSlowest] = rowsOf(demos[kind], "slowest request")[0]!;
-    const [plainSlow, plainAll, , tunnelAll] = rowsOf(demos[kind], "slower than 1 s")[0]!;
-    expect(plainCopy).toBeGreaterThan(8);
+    const [plainCopy] = rowsOf(demos[kind], "transfer time")[1]!;
+    const [plainSlowest, tunnelSlowest] = rowsOf(demos[kind], "slowest request")[1]!;
+    const [plainSlow, plainAll, , tunnelAll] = rowsOf(demos[kind], "slower than 1 s")[1]!;
+    expect(plainCopy).toBeGreaterThan(5);
     expect(tunnelSlowest).toBeLessThan(plainSlowest!);
     expect(plainSlow).toBeGreaterThan(plainAll! / 4);
     expect(tunnelAll).toBe(plainAll!);
   });
 
-  test("gateways lose orders at the restart and in the outage, and send more than twice the bytes", () => {
-    // Each row has lost and sent with gateways, and then with tunnels.
-    const [restart, cut] = rowsOf(demos[kind], "orders lost");
-    // A remote server that stops may lose what it has just read.
-    expect(restart![2]).toBeLessThan(restart![0]! / 2);
+  test("gateways lose orders in the outage, and send more than twice the bytes", () => {
+    // The row has lost and sent with gateways, and then with tunnels.
+    const [cut] = rowsOf(demos[kind], "orders lost");
     expect(cut![0]).toBeGreaterThan(cut![1]! / 2);
     expect(cut!.slice(2)).toEqual([0, cut![1]!]);
     const [plain, tunnels] = rowsOf(demos[kind], "bytes that crossed the WAN")[0]!;
-    expect([plain! > 8, tunnels! < plain! / 2]).toEqual([true, true]);
+    expect([plain! > 5, tunnels! < plain! / 2]).toEqual([true, true]);
   });
 
   test("its text fits 80 columns, and the dashboards and the commands work as printed", async () => {
@@ -233,7 +245,7 @@ describeUnless(whyMissing("2.15"), "with a nats-server on the PATH", () => {
 
   test("Ctrl-C leaves no process and no file", async () => {
     const demo = demos.real;
-    expect(readdirSync(empty)).toHaveLength(8);
+    expect(readdirSync(empty)).toHaveLength(11);
     demo.signal("SIGINT");
     await until("the demo ends", () => !demo.running);
     expect([demo.exitCode, leftovers()]).toEqual([0, []]);
