@@ -183,14 +183,13 @@ async function settingsOfServers(ports: FreePorts, hasBox: boolean): Promise<Ser
     return { server_name, http, listen: ports.address(), accounts: ACCOUNTS, system_account: "SYS" };
   };
   const hub = ports.address();
-  const remotes = [{ url: `nats://shop:shop@${hub}`, account: "SHOP", compression: "off" }];
+  const remotes = [{ url: `nats://shop:shop@${hub}`, account: "SHOP" }];
   const ofIsthmus = hasBox ? { interest_only_threshold: THRESHOLD, link: LINK } : {};
   return {
     box: {
       ...(hasBox ? common("box-east", ports.preferring(DASHBOARD_PORT)) : common("east-1")),
       gateway: { ...east, gateways: remotesOf(west), ...ofIsthmus },
-      // With leaf node compression, Isthmus would extract its compressor into the temporary folder.
-      leafnodes: { listen: hub, compression: "off" },
+      leafnodes: { listen: hub },
     },
     west: { ...common("west-1"), gateway: { ...west, gateways: remotesOf(east) } },
     quiet: { ...common("edge-1"), leafnodes: { remotes } },

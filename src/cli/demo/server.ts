@@ -12,6 +12,7 @@ export interface DemoSettings {
   readonly http: string;
   readonly gateway?: object;
   readonly cluster?: object;
+  readonly leafnodes?: { readonly listen?: string; readonly remotes?: readonly object[] };
   readonly [key: string]: unknown;
 }
 
@@ -25,18 +26,26 @@ export interface ServerKind {
 /** Simulates nats-servers with Isthmus servers, without compression, resumption and fair queueing. */
 export const SIMULATED: ServerKind = {
   hasJetStream: false,
-  async start(plain) {
+  start(plain) {
     const link = { compression: "off", resume: false, fair_queue: false };
-    const gateway = plain.gateway && { ...plain.gateway, link };
-    // With route compression, the server would extract its compressor into the temporary folder.
-    const cluster = plain.cluster && { ...plain.cluster, compression: "off" };
-    await startIsthmus({ ...plain, ...(gateway && { gateway }), ...(cluster && { cluster }) });
+    return startIsthmus({ ...plain, ...(plain.gateway && { gateway: { ...plain.gateway, link } }) });
   },
 };
 
 /** Resolves when the server listens. It writes no file. */
 export async function startIsthmus(settings: DemoSettings): Promise<void> {
-  const text = JSON.stringify({ ...settings, log_file: "/dev/null" });
+  // With S2 compression, the server would extract its compressor into the temporary folder. The key is set
+  // only here, because nats-server 2.9 refuses it.
+  const uncompressed = (block?: object) => block && { ...block, compression: "off" };
+  const { cluster, leafnodes } = settings;
+  const text = JSON.stringify({
+    ...settings,
+    cluster: uncompressed(cluster),
+    leafnodes: leafnodes?.remotes
+      ? { remotes: leafnodes.remotes.map(uncompressed) }
+      : uncompressed(leafnodes),
+    log_file: "/dev/null",
+  });
   const load = () => loadText(text, settings.server_name, { environment: {} });
   await new IsthmusServer(load(), async () => load()).start();
 }
