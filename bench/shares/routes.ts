@@ -21,20 +21,29 @@ const SLOW_ROUTE = { delayMillis: 1, bytesPerSecond: 2_500_000 };
 const WAIT_MILLIS_MAX = 120_000;
 
 export const ROUTE_CASES: readonly Case[] = [
-  { name: "route: a flood for 1,000 subscriptions", measure: flood },
+  {
+    name: "route: a flood for 1,000 subscriptions, on another route",
+    measure: (system) => flood(system, false),
+  },
+  {
+    name: "route: a flood for 1,000 subscriptions, on the same route",
+    measure: (system) => flood(system, true),
+  },
   { name: "route: a burst of 30 MB at 20 Mbit/s", measure: burst },
 ];
 
-/** The receiving server's processor is the bottleneck, because it delivers each message 1,000 times. */
-async function flood(system: System): Promise<Figure[]> {
+/** The receiving server's processor is the bottleneck, because it delivers each message 1,000 times. In a
+ *  default pool, two accounts share a route with a chance of one in three, so each case fixes the outcome. */
+async function flood(system: System, isShared: boolean): Promise<Figure[]> {
   await using world = new World();
   const operator = await Operator.create(world.dir);
   const [tenant, other] = [await operator.account("TENANT"), await operator.account("OTHER")];
   const ports = [freePorts(), freePorts()] as const;
   const routes = ports.map(({ route }) => `nats-route://${loopback(route)}`);
+  const pool = isShared ? { pool_size: 1 } : { accounts: [tenant.id] };
   for (const [side, own] of ports.entries()) {
     const resolver = { type: "full", dir: join(world.dir, `accounts${side}`) };
-    const cluster = { name: "C", listen: loopback(own.route), routes };
+    const cluster = { name: "C", listen: loopback(own.route), routes, ...pool };
     await start(world, `BOX${side}`, system, { ...operator.config(), resolver, cluster }, own);
   }
   const clientOf = async (account: AccountKeys, server: string) => {
@@ -48,8 +57,11 @@ async function flood(system: System): Promise<Figure[]> {
   // The kernel enlarges the buffers of a connection that has been busy, and nothing can overtake their bytes.
   const bulk = service.subscribe("bulk", { callback: () => {} });
   await reaches(client, service);
-  for (let i = 0; i < 1_000; i++) client.publish("bulk", new Uint8Array(100_000));
-  await until("the route has carried 100 MB", () => bulk.getReceived() === 1_000);
+  // All of it at once could exceed the subscriber's max_pending.
+  for (let count = 250; count <= 1_000; count += 250) {
+    for (let i = 0; i < 250; i++) client.publish("bulk", new Uint8Array(100_000));
+    await until(`the route has carried ${count / 10} MB`, () => bulk.getReceived() === count);
+  }
   const credentials = await operator.credentials(tenant, "user", { nats: { bearer_token: true } });
   const jwt = credentials.split("\n")[1]!;
   await using process = new Worker<TenantOrder, void>(join(import.meta.dir, "tenant-process.ts"), null);
@@ -65,8 +77,9 @@ async function flood(system: System): Promise<Figure[]> {
     return performance.now() - from;
   };
   const [calls, revocationMillis] = await Promise.all([callDuring(flooding, client), revoke()]);
+  const route = isShared ? "a route that both share" : "its own route";
   return [
-    millisFigure("A tenant floods a route: another account's longest request", Math.max(...calls)),
+    millisFigure(`A tenant floods ${route}: another account's longest request`, Math.max(...calls)),
     millisFigure("The time until that tenant's subscriber is closed after its revocation", revocationMillis),
   ];
 }
