@@ -1,11 +1,12 @@
 // `bun test/interop/dashboard/screenshots.ts`: takes the screenshots in docs/images from running
-// sidecars. Arguments name the images to take, such as traffic-light; the default is all.
+// sidecars and boxes. Arguments name the images to take, such as traffic-light; the default is all.
 
 import { join } from "node:path";
 import { findChromium, launchBrowser, openPage } from "../../lab/tools/browser.ts";
 import { REPO_ROOT } from "../../lab/tools/nats-server.ts";
 import { loginOf } from "../../lab/topology/description.ts";
 import { withLogin } from "../../lab/topology/sidecars.ts";
+import { World } from "../../lab/topology/world.ts";
 import { until } from "../../lab/wait.ts";
 import { speak } from "./regions.ts";
 import { clientsAt, sidecarsUp, yields } from "./sidecars.ts";
@@ -29,19 +30,38 @@ const TALKS = [
   ["virginia", "frankfurt-nats", "returns.*.opened", 220, 290],
 ] as const;
 
+const EDGES = ["berlin", "lyon", "milan", "oslo", "porto", "vienna"];
+
 if (findChromium() === undefined) throw new Error("there is no Chromium on the PATH");
 const world = await sidecarsUp(["BILLING", "SENSORS"], {
   deny: ["orders.export.>"],
   link: { price_per_gb: 0.09 },
 });
+const boxes = await World.up({
+  clusters: [
+    { name: "europe", kind: "isthmus", servers: 2, gateways: ["america", "asia"] },
+    { name: "america", kind: "2.15", servers: 2, gateways: ["europe", "asia"] },
+    { name: "asia", kind: "isthmus", servers: 2, gateways: ["europe", "america"] },
+    ...EDGES.map((name) => ({ name, kind: "2.15" }) as const),
+  ],
+  links: EDGES.map((from, at) => ({ from, to: "europe", only: () => at % 2 })),
+});
 const browser = await launchBrowser();
 try {
+  for (const [at, name] of EDGES.entries()) {
+    const [edge, region] = await boxes.clients([name, at < 4 ? "america" : "asia"]);
+    region!.subscribe(`orders.${name}.>`, { callback: () => {} });
+    edge!.subscribe(`prices.${name}.>`, { callback: () => {} });
+    speak(edge!, `orders.${name}.created`, 420, 60 + 20 * at);
+    speak(region!, `prices.${name}.changed`, 220, 30);
+  }
   for (const [from, to, pattern, bytes, perSecond] of TALKS) {
     const [sender, receiver] = await clientsAt(world, from, to);
     receiver!.subscribe(pattern.replace(/\..*/, ".>"), { callback: () => {} });
     speak(sender!, pattern, bytes, perSecond);
   }
   await Bun.sleep(WARM_MILLIS);
+  await take("boxes-light", "map", 775, boxes.member("europe"));
   await take("map-light", "map", 870);
   await take("traffic-light", "traffic/singapore", 800);
   await until("the standby takes over", () => yields("frankfurt/1"), 60_000);
@@ -57,13 +77,13 @@ try {
   await take("timeline-light", "timeline", 730);
 } finally {
   await browser.close();
-  await world.close();
+  await Promise.all([world.close(), boxes.close()]);
 }
 process.exit(0);
 
-async function take(name: string, tab: string, height: number) {
+async function take(name: string, tab: string, height: number, server = world.member("frankfurt/1")) {
   if (WANTED.length > 0 && !WANTED.includes(name)) return;
-  const url = `${world.member("frankfurt/1").monitorUrl}/ui/#/${tab}`;
+  const url = `${server.monitorUrl}/ui/#/${tab}`;
   const viewport = { width: 1_200, height };
   const { page } = await openPage(browser, url, { viewport, reducedMotion: "reduce" });
   await page.locator(".chart canvas, .event, .share").first().waitFor();
