@@ -9,9 +9,17 @@ import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import { covers, subjectFaults } from "./subject-rules.ts";
 import type { Trust } from "./trust.ts";
 
-/** Returns the claims of a token whose signature matches its stated issuer. It does not check whether that
- *  issuer is trusted. */
-function activationOf(token: string): ActivationClaims | JwtRefusal {
+/** A JWT can hold a thousand tokens, and its imports are checked again whenever an exporter changes. Only the
+ *  signature is remembered, because everything else depends on the time and on the exporter's claims. */
+const VERIFIED = new WeakMap<ImportClaim, ActivationClaims | JwtRefusal>();
+
+/** Returns the claims of the import's token if its signature matches its stated issuer. It does not check
+ *  whether that issuer is trusted. */
+function activationOf(claim: ImportClaim): ActivationClaims | JwtRefusal {
+  return VERIFIED.getOrInsertComputed(claim, verify);
+}
+
+function verify({ token }: ImportClaim): ActivationClaims | JwtRefusal {
   const read = readClaims(token, "activation");
   if (isRefusal(read)) return read;
   const { issuer } = read.claims;
@@ -24,7 +32,7 @@ function activationOf(token: string): ActivationClaims | JwtRefusal {
 /** Returns the errors in an import's activation token that can be found without the exporting account's
  *  claims. */
 export function activationFaults(claim: ImportClaim, importer: string): string[] {
-  return faultsOf(activationOf(claim.token), claim, importer);
+  return faultsOf(activationOf(claim), claim, importer);
 }
 
 function faultsOf(activation: ActivationClaims | JwtRefusal, claim: ImportClaim, importer: string): string[] {
@@ -70,7 +78,7 @@ export function activation(
   nowSeconds: number,
 ): { readonly exported: ExportClaim; readonly until: number } | JwtRefusal {
   if (claim.token === "") return refuse("activation", `no activation token for ${quoted(claim.subject)}`);
-  const claims = activationOf(claim.token);
+  const claims = activationOf(claim);
   const fault = faultsOf(claims, claim, importer)[0];
   if (fault !== undefined) return refuse("activation", fault);
   if (isRefusal(claims)) return claims;

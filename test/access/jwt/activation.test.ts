@@ -1,12 +1,13 @@
 // Private exports: which accounts have a valid activation token.
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import { encodeActivation } from "@nats-io/jwt";
 import { createAccount, type KeyPair } from "@nats-io/nkeys";
 import type { ImportClaim } from "../../../src/access/jwt/account-claims.ts";
 import { activation } from "../../../src/access/jwt/activation.ts";
+import * as nkey from "../../../src/access/jwt/nkey.ts";
 import { Trust } from "../../../src/access/jwt/trust.ts";
-import { codeOf } from "./corpus.ts";
+import { codeOf, granted } from "./corpus.ts";
 import { account, accountJwt, NOW, publicKey, signed, trust, user } from "./identity.ts";
 
 const signing = createAccount();
@@ -38,6 +39,14 @@ function asked(given: string, more: Partial<ImportClaim> = {}, exports = exporte
 test("an activation token signed by the exporter or one of its signing keys is valid", async () => {
   expect(asked(await token())).toBe("granted");
   expect(asked(await token({ signer: signing }))).toBe("granted");
+});
+
+test("the signature of an import's token is verified once, however often the import is checked", async () => {
+  const fields = { type: "stream", account: exporter.subject, subject: "private.a", token: await token() };
+  const claims = granted(trust.signedAccount(await accountJwt(importer, { imports: [fields] })));
+  using verified = spyOn(nkey, "isSignedBy");
+  const grant = activation(claims.imports[0]!, claims.subject, exporter, exporter.exports, trust, NOW);
+  expect([codeOf(grant), verified.mock.calls.length]).toEqual(["granted", 0]);
 });
 
 test("an activation token signed by another account is invalid, whatever issuer it names", async () => {
