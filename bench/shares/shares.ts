@@ -14,8 +14,9 @@ const CASES = [...EDGE_CASES, ...ROUTE_CASES];
 
 const SETUP =
   "One edge server sends 12 Mbit/s toward a gateway of 8 Mbit/s, while another edge server of the same " +
-  "account sends requests. The thin link carries 50 kbit/s, a third of its feed, and the box has a traffic " +
-  "class for the alarms. The baseline is a nats-server in the box's place, which has no traffic classes.";
+  "account sends requests. The thin link carries 50 kbit/s, a third of its feed, and the box has traffic " +
+  "classes that give the alarms priority and drop the feed after 10 s. The baseline is a nats-server in the " +
+  "box's place, which has no traffic classes.";
 
 type Result = Pick<Report, "leftOut" | "failures"> & { readonly rows: readonly Ratio[] };
 

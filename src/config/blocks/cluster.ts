@@ -147,12 +147,12 @@ export const CLUSTER = block(
     ),
     pool_size: key(
       count("connections", { min: -1, max: 100 }),
-      "Number of routes to each other server of the cluster; -1 disables pooling. Must be the same on all servers.",
+      "Number of shared routes to each other server; -1 disables pooling. Use the same value on all servers.",
       { default: POOL_SIZE, ...RECONNECTS },
     ),
     accounts: key(
       list(name("an account name", "ORDERS"), "a list of accounts", "[ORDERS]"),
-      "Accounts with a dedicated route to each other server. Must be the same on all servers.",
+      "Accounts with a dedicated route, besides the system account. Must be the same on all servers.",
       { default: [], ...RECONNECTS },
     ),
   },
