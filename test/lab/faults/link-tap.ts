@@ -27,9 +27,12 @@ class TappedConnection {
   constructor(
     shapes: Readonly<Record<Way, Shape>>,
     unplugged: ReadonlySet<string>,
+    severed: ReadonlySet<string>,
     private readonly findDialer: (() => string) | undefined,
   ) {
-    const isUnplugged = (): boolean => unplugged.size > 0 && this.isOf(unplugged);
+    const isIn = (dialers: ReadonlySet<string>): boolean => dialers.size > 0 && this.isOf(dialers);
+    // The bytes that name a severed dialer must not pass either, because a message may follow its CONNECT.
+    const isUnplugged = (): boolean => isIn(unplugged) || (!this.closed && isIn(severed));
     this.forth = new LinkDirection(shapes.forth, isUnplugged, findDialer === undefined);
     this.back = new LinkDirection(shapes.back, isUnplugged, findDialer === undefined);
   }
@@ -89,7 +92,7 @@ export class LinkTap {
       socket: {
         open(socket) {
           const findDialer = tap.dialerAt?.bind(tap, socket.remotePort);
-          socket.data = new TappedConnection(tap.#shapes, tap.#unplugged, findDialer);
+          socket.data = new TappedConnection(tap.#shapes, tap.#unplugged, tap.#severed, findDialer);
           tap.#opened(socket as unknown as Socket<undefined>, socket.data);
         },
         data: (socket, chunk) => {
