@@ -111,7 +111,8 @@ describeWith("isthmus bench", ["isthmus", "2.15"], () => {
     const tap = new LinkTap(server.ports.client);
     tap.throttle("forth", 5000);
     const ends = `--from ${server.clientUrl} --to 127.0.0.1:${tap.port}`;
-    const load = "--rate 15 --size 1000 --requests 100 --duration 2 --json";
+    // At this rate too, a pause of up to 3 s is not an outage.
+    const load = "--rate 5 --size 3000 --requests 100 --duration 2 --json";
     const { report } = await start(`${ends} ${load}`).ended.finally(() => tap.close());
     expect(report().verdict).toMatchObject({ result: "deployment", reason: "queue" });
   });
