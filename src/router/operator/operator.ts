@@ -84,8 +84,8 @@ export class Operator {
   readonly #receivedAt = new Map<string, Millis>();
   /** Public keys of the local accounts. */
   readonly #known = new Set<string>();
-  /** The accounts that were needed while no other resolver could be asked. Lookups use the system account's
-   *  route, which connects later than the first route of a pool. */
+  /** The accounts that were needed while too many fetches were running, or no other resolver could be asked.
+   *  Lookups use the system account's route, which connects later than the first route of a pool. */
   readonly #postponed = new Set<string>();
   /** The JWTs that were preloaded at startup or by the last reload, each with its account's public key. */
   #preloaded: ReadonlyMap<string, string> = new Map();
@@ -230,8 +230,13 @@ export class Operator {
    *  regions may send its messages to any of our servers, so this one must know it too. */
   needed(key: string): void {
     if (this.#isMissing(key) || this.#claims(key) !== null) return;
-    if (this.#canFetch(key)) this.#startFetch(key);
+    if (this.#canFetchNeeded(key)) this.#startFetch(key);
     else if (isPublicKey(key, "account") && this.#postponed.size < MISSING_MAX) this.#postponed.add(key);
+  }
+
+  /** Leaves room for the accounts from which the fetched ones import, because their fetch is not retried. */
+  #canFetchNeeded(key: string): boolean {
+    return this.#fetching.size < FETCHES_MAX / 4 && this.#canFetch(key);
   }
 
   /** Whether this server may connect to a hub in this account. The system account needs no JWT, because
@@ -306,11 +311,6 @@ export class Operator {
     this.#imports.tick();
     if (this.#hubs.hasNew()) this.resolver.catchUp(now);
     this.resolver.tick(now);
-    for (const key of this.#postponed) {
-      if (!this.#canFetch(key)) break;
-      this.#postponed.delete(key);
-      this.needed(key);
-    }
     if (now >= this.#bootstrapAt) {
       this.#bootstrapAt = now + BOOTSTRAP_MILLIS;
       this.#startFetch(this.#trust.systemAccount!);
@@ -322,6 +322,11 @@ export class Operator {
       this.#review(key);
     }
     for (const [key, { until }] of this.#fetching) if (until <= now) this.fetched(key, null, "no answer");
+    for (const key of this.#postponed) {
+      if (!this.#canFetchNeeded(key)) break;
+      this.#postponed.delete(key);
+      this.needed(key);
+    }
   }
 
   #nowSeconds(): number {

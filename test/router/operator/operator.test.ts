@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, describe, expect, setSystemTime, spyOn, test } from "bun:test";
 import { createAccount, createOperator } from "@nats-io/nkeys";
-import { signNonce } from "../../../src/access/jwt/nkey.ts";
+import { publicKeyOf, signNonce } from "../../../src/access/jwt/nkey.ts";
 import { operatorOf, operatorOfKey } from "../../../src/access/jwt/trust.ts";
 import { SubscribeFilter } from "../../../src/access/permissions/subscribe-filter.ts";
 import { Source } from "../../../src/connection/session/kind.ts";
@@ -839,6 +839,15 @@ describe("an account that must be fetched", () => {
     ]);
     region.send(`RMSG ${key} a 2`, "hi");
     expect(peer.received()).toEqual([`RMSG ${key} a 2`, "hi"]);
+  });
+
+  test("is looked up later if too many lookups are running", () => {
+    const server = serverOf([], { fetchesAccounts: true, route: {} });
+    const seeds = Array.from({ length: 300 }, () => Buffer.from(createAccount().getSeed()).toString());
+    const keys = seeds.map(publicKeyOf);
+    server.route("B").send(...keys.map((key) => `RS+ ${key} a`));
+    server.wait(20_000);
+    expect(server.fetches).toEqual(keys);
   });
 
   test("is looked up once the system account's route has followed the one with its interest", () => {
