@@ -216,9 +216,11 @@ export class Routes implements RouteHost, RouteTable {
   /** Whether all numbered connections to this server are up. Readiness and drains ask for no more, because
    *  the dedicated routes are missing during a rolling change of `system_account` or `cluster.accounts`. */
   hasPool(serverId: string): boolean {
-    const pool = this.#poolTo(serverId);
-    const numbered = pool.filter(({ share }) => typeof share.slot === "number");
-    return numbered.length > 0 && numbered.length >= numbered[0]!.share.size;
+    // A nats-server with a smaller pool than ours also opens connections that carry no account.
+    const used = this.#poolTo(serverId).filter(
+      ({ share: { slot, size } }) => typeof slot === "number" && slot < Math.max(1, size),
+    );
+    return used.length > 0 && used.length >= used[0]!.share.size;
   }
 
   /** Whether no connection to this server is missing. A nats-server's dedicated routes do not count, because

@@ -414,6 +414,12 @@ describe("a route pool", () => {
     expect(server.routeDials.map(({ slot }) => slot)).toEqual([lost]);
   });
 
+  test("a nats-server's spare connections do not replace one that carries accounts", () => {
+    const server = new TestServer({ route });
+    for (const index of [0, 2]) from(server, { route_pool_size: 2, route_pool_idx: index });
+    expect(server.core.knownServers.cluster.states(server.now + 60_000)[0]!.state).toBe("missing");
+  });
+
   // ACC has the index 0 among 1 connection, 1 among 3, and 3 among 5.
   test.each([
     [0, 0],
