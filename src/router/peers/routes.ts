@@ -15,7 +15,7 @@ import { ONE_TRAFFIC_CLASS } from "../../wan/queueing/options.ts";
 import type { RouteLogin } from "../route/handshake.ts";
 import type { RouteOptions } from "../route/options.ts";
 import type { InterestSource } from "../route/remote-interest.ts";
-import { type RouteRemote, RouteRemotes } from "../route/remotes.ts";
+import { RouteRemote, RouteRemotes } from "../route/remotes.ts";
 import { type RouteHost, RouteSession } from "../route/session.ts";
 import { addVolume, type RouteTable, type Volumes } from "../routing/receivers/targets.ts";
 import { ClusterGossip } from "./cluster-gossip.ts";
@@ -79,10 +79,12 @@ export class Routes implements RouteHost, RouteTable {
     const isOther = !isDeepStrictEqual(rules(this.options), rules(options));
     const known = this.options?.password ?? null;
     this.options = options;
-    for (const { session } of this.remotes.reconfigure(options)) session?.close("Configuration Changed");
+    // A connection can outlive its remote, which is dropped whenever the first connection of its pool closes.
+    const gone = new Set(this.remotes.reconfigure(options).map(({ server }) => server));
     // This includes routes that are still in their handshake, which the other server can prolong.
     for (const session of [...this.all]) {
-      if (options === null || isOther) session.close("Configuration Changed");
+      const isGone = session.solicited instanceof RouteRemote && gone.has(session.solicited.server);
+      if (options === null || isOther || isGone) session.close("Configuration Changed");
       else {
         session.setLimits(options.pendingMax, options.pingMillis, options.pingMax, now);
         this.#recheckLogin(session, known);

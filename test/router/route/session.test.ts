@@ -305,6 +305,12 @@ describe("a route pool", () => {
     peer.send(CONNECT, INFO({ route_pool_size: 3, ...info }));
     return peer;
   };
+  const dialed = (server: TestServer) => {
+    const peer = server.rawRoute(server.routeDials.shift()!);
+    peer.send(INFO({ route_pool_size: 3 }), "PING");
+    server.wait(0);
+    return peer;
+  };
 
   test("each connection carries its accounts, and a dedicated one does not name them", () => {
     const server = new TestServer({ route });
@@ -400,12 +406,7 @@ describe("a route pool", () => {
     const server = new TestServer({ route });
     server.core.start(server.now);
     server.route("C").send(INFO({ ip: "nats-route://b:6222/" }));
-    const pool = [0, 1].map(() => {
-      const peer = server.rawRoute(server.routeDials.shift()!);
-      peer.send(INFO({ route_pool_size: 3 }), "PING");
-      server.wait(0);
-      return peer;
-    });
+    const pool = [dialed(server), dialed(server)];
     server.routeDials.length = 0;
     pool[lost]!.disconnect();
     server.wait(200);
@@ -418,6 +419,18 @@ describe("a route pool", () => {
     const server = new TestServer({ route });
     for (const index of [0, 2]) from(server, { route_pool_size: 2, route_pool_idx: index });
     expect(server.core.knownServers.cluster.states(server.now + 60_000)[0]!.state).toBe("missing");
+  });
+
+  test("a reload that removes a route closes its whole pool, even if the first connection was lost", () => {
+    const urls = [{ host: "b", port: 6222, user: null, password: null }];
+    const server = new TestServer({ route: { ...route, urls } });
+    server.core.start(server.now);
+    const [first, second] = [dialed(server), dialed(server)];
+    first.disconnect();
+    const { options } = server.core;
+    server.core.reconfigure({ ...options, route: { ...options.route!, urls: [] } });
+    server.settle();
+    expect(second.ended).toBe("Configuration Changed");
   });
 
   // ACC has the index 0 among 1 connection, 1 among 3, and 3 among 5.
