@@ -313,11 +313,13 @@ export class Routes implements RouteHost, RouteTable {
     const { name, fields, ready } = session;
     const { serverId, serverName } = session.peer;
     const { log } = this.core.environment;
-    this.#waiting.delete(session);
+    const wasWaiting = this.#waiting.delete(session);
     const isServed = [...this.ready, ...this.#waiting].some((other) => isSame(other, session));
     this.core.knownServers.peers.routeEnded(session);
     if (ready && !this.#isComplete(serverId)) this.core.knownServers.cluster.left(session, now);
     if (ready && !this.isConnected(serverId)) this.gossip.addressesChanged(session.peer.addresses, now);
+    // A waiting duplicate counts too, because it may have been the replacement for a route that has ended.
+    if ((ready || wasWaiting) && !isServed) this.remotes.dialJoined(serverId, session.share.slot, now);
     this.remotes.ended(session, reason, isServed, now);
     this.remotes.tick(now);
     const said = serverName === "" ? "" : ` - Remote: "${serverName}"`;

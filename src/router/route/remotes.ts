@@ -110,10 +110,9 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
   /** Call it when a route has ended, whichever end opened it. `isServed` means that another route to the same
    *  server replaces it. */
   ended(session: RouteSession, reason: CloseReason, isServed: boolean, now: Millis): void {
-    const { share, ready, lastError } = session;
+    const { ready, lastError } = session;
     const { serverId } = session.peer;
     const remote = this.#remoteOf(session);
-    if (ready && !isServed) this.#dialJoined(serverId, share.slot, now);
     if (remote === undefined) return;
     this.closed(remote, session, reason, now);
     if (serverId !== "") remote.serverId = serverId;
@@ -171,7 +170,7 @@ export class RouteRemotes extends Remotes<RouteSession, RouteRemote> {
   }
 
   /** Schedules a dial for the remotes in state "joined" whose server has just lost its route. */
-  #dialJoined(serverId: string, slot: PoolSlot, now: Millis): void {
+  dialJoined(serverId: string, slot: PoolSlot, now: Millis): void {
     for (const remote of this.all.values()) {
       const isSame = remote.serverId === serverId && remote.slot === slot;
       if (remote.state === "joined" && isSame) this.#waitAfterLoss(remote, now);

@@ -513,6 +513,13 @@ describe("two connections to one server", () => {
     }
   });
 
+  test("a server is dialed again if the second connection closes before it has taken over", () => {
+    const { server, ours, theirs } = two("NA", false);
+    for (const peer of [ours, theirs]) peer.disconnect();
+    server.wait(2_000);
+    expect(server.routeDials).toHaveLength(1);
+  });
+
   test("a nats-server chooses which to keep: the second connection takes over when the first is closed", () => {
     const { server, ours, theirs } = two("NA", false);
     expect([ours.ended, theirs.ended]).toEqual([null, null]);
