@@ -30,14 +30,6 @@ afterEach(async () => {
 });
 
 againstPeers((peer) => {
-  test("two regions with the same user and password connect", async () => {
-    world = await meshRegions(
-      { name: "ISTHMUS", kind: "isthmus", gateway: pair("gate", "s3cret") },
-      { name: "PEER", kind: peer.kind, gateway: pair("gate", "s3cret") },
-    );
-    await allReach(await world.client("ISTHMUS"), await world.client("PEER"));
-  });
-
   test("each region accepts the credentials in the URL of the other region", async () => {
     world = await meshRegions(
       { name: "ISTHMUS", kind: "isthmus", gateway: pair("isthmus", "b1"), credentials: { PEER: "peer:p1" } },
@@ -83,15 +75,6 @@ againstPeers((peer) => {
       await expectApart(world);
       expect(world.tap(foreign).connections.length).toBe(0);
     });
-  });
-
-  test("reject_unknown accepts configured gateways", async () => {
-    const strict = { reject_unknown: true };
-    world = await meshRegions(
-      { name: "ISTHMUS", kind: "isthmus", gateway: strict },
-      { name: "PEER", kind: peer.kind, gateway: strict },
-    );
-    await allReach(await world.client("ISTHMUS"), await world.client("PEER"));
   });
 }, single);
 

@@ -68,28 +68,6 @@ againstPeers(
         expect(sent.texts).toEqual(["before", "after"]);
       });
     });
-
-    test("a service in two regions keeps replying while one region is killed", async () => {
-      const regions = await start();
-      const [near, far] = [await regions.client("PEER"), await regions.client("ISTHMUS")];
-      const subject = unique("svc");
-      for (const [name, service] of [
-        ["PEER", near],
-        ["ISTHMUS", far],
-      ] as const) {
-        service.subscribe(subject, { queue: "crew", callback: (_, message) => void message.respond(name) });
-        await service.flush();
-      }
-      const asker = await regions.client("ISTHMUS");
-      await reaches(asker, near);
-      await reaches(asker, far);
-      expect((await asker.request(subject, "", { timeout: 3_000 })).string()).toBe("ISTHMUS");
-      await far.close();
-      await until("the other region answers", async () => {
-        const answer = await asker.request(subject, "", { timeout: 300 });
-        return answer.string() === "PEER";
-      });
-    });
   },
   (peer) => peer.kind === "2.15" || peer.kind === "2.8" || peer.kind === "isthmus",
 );

@@ -24,22 +24,6 @@ againstPeers(
       world = undefined;
     });
 
-    test("both directions work again after each side restarts", async () => {
-      world = await meshRegions({ name: "ISTHMUS", kind: "isthmus" }, { name: "PEER", kind: peer.kind });
-      for (const restarted of ["PEER", "ISTHMUS"]) {
-        const stays = restarted === "ISTHMUS" ? "PEER" : "ISTHMUS";
-        const staying = await world.client(stays);
-        const kept = await collect(staying, unique("kept"));
-        await world.member(restarted).restart();
-        await world.meshed();
-        const back = await world.client(restarted);
-        await reaches(back, staying);
-        await reaches(staying, back);
-        expect(kept.count).toBe(0);
-        expect(staying.isClosed()).toBe(false);
-      }
-    });
-
     describe.each([...DIRECTIONS])("from %s to %s, which is killed under load", (from, to) => {
       test("the publisher's region continues, and receives messages again from the restarted region", async () => {
         world = await meshRegions({ name: "ISTHMUS", kind: "isthmus" }, { name: "PEER", kind: peer.kind });

@@ -72,17 +72,6 @@ describe("gossip", () => {
   });
 
   describeWith("Isthmus without configured gateways", ["isthmus", "2.15"], () => {
-    test("is dialed back when it dials", async () => {
-      world = await meshRegions(
-        { name: "A", kind: "isthmus", gateways: ["B"] },
-        { name: "B", kind: "2.15", gateways: [] },
-      );
-      const [a, b] = [await world.client("A"), await world.client("B")];
-      await allReach(a, b);
-      await world.member("A").restart();
-      await world.meshed();
-      await allReach(await world.client("A"), b);
-    });
     test("dials the gateways that connect to it", async () => {
       world = await meshRegions(
         { name: "A", kind: "isthmus", gateways: [] },

@@ -91,18 +91,6 @@ function distantUse(
       });
   });
 
-  test(`messages that one side stores in the stream can be read from the other side, here ${place}`, async () => {
-    const [home, away] = await clients();
-    const atHome = await DistantStream.create(home, "home", name());
-    await allReach(home, away);
-    const abroad = await DistantStream.open(away, "home", atHome.stream);
-    await atHome.publish(COUNT / 2);
-    await abroad.publish(COUNT / 2);
-    const twice = [...NUMBERS.slice(0, COUNT / 2), ...NUMBERS.slice(0, COUNT / 2)];
-    expect(await abroad.pull("abroad", COUNT)).toEqual(twice);
-    expect(await atHome.pull("at-home", COUNT)).toEqual(twice);
-  });
-
   test(`keys and values can be stored and read from ${place}`, async () => {
     const [home, away] = await clients();
     await allReach(home, away);

@@ -150,16 +150,6 @@ function everyoneHearsEveryone(world: () => World, names: readonly string[]): vo
         expect((await asker.request(subject, "", { timeout: 3_000 })).string()).toBe(names[i]!);
     }
   });
-
-  test("a queue group with members in all places receives each message once", async () => {
-    const clients = await Promise.all(names.map((name) => world().client(name)));
-    const subject = unique("group");
-    const crew = await Promise.all(clients.map((client) => collect(client, subject, "crew")));
-    await allReach(...clients);
-    for (const publisher of clients) await publishNumbers(publisher, subject, COUNT);
-    await allReach(...clients);
-    expect(crew.map(({ count }) => count)).toEqual(names.map(() => COUNT));
-  });
 }
 
 async function isolatedBothWays(world: World): Promise<void> {

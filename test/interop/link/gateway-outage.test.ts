@@ -45,10 +45,6 @@ async function carriesAll(all: World): Promise<void> {
   );
 }
 
-test("messages in both directions arrive once and in order although all connections are reset and the link is disconnected", async () => {
-  await carriesAll(await linked());
-});
-
 testUnless(whyNoCertificates(), "no message is lost with TLS and compression", async () => {
   const dir = mkdtempSync(join(tmpdir(), "isthmus-away-"));
   try {

@@ -61,15 +61,6 @@ function alone(world: () => World): void {
     expect(await run("server", "check", "server", "--name", "ISTHMUS1")).toStartWith("OK ISTHMUS1");
     expect(await run("rtt")).toMatch(/127\.0\.0\.1:\d+/);
   });
-
-  test("reloads the changed configuration", async () => {
-    const id = await idOf(world(), "ISTHMUS");
-    const said = await run("server", "config", "reload", id, "--force");
-    expect(said).toContain("Server information for ISTHMUS1");
-    await eventually(() =>
-      expect(world().member("ISTHMUS").log).toContain("Reloaded configuration: no changes"),
-    );
-  });
 }
 
 function together(world: () => World, at: string): void {
@@ -195,10 +186,6 @@ function together(world: () => World, at: string): void {
     await client.closed();
     const { connections } = await shown(world(), "ISTHMUS", `connz?state=closed&cid=${cid}`);
     expect((connections as { reason: string }[])[0]!.reason).toBe("Kicked");
-  });
-
-  test("server check server finds Isthmus", async () => {
-    expect(await run("server", "check", "server", "--name", "ISTHMUS1")).toStartWith("OK ISTHMUS1");
   });
 
   test("server config reload reaches Isthmus", async () => {

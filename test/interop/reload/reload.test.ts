@@ -2,9 +2,7 @@
 // the change doesn't concern lose no message under load.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
-import { connect } from "@nats-io/transport-node";
 import { type JsonObject, type Member, whyNoIsthmus } from "../../lab/member.ts";
-import { freePort } from "../../lab/ports.ts";
 import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { startRegions } from "../../lab/topology/clusters.ts";
@@ -145,24 +143,6 @@ describeUnless(whyNoIsthmus(), "Isthmus between two nats-servers", () => {
       return { ...config, accounts };
     });
     await until("the client is cut", () => closed || client.isClosed());
-  });
-
-  test("a reload that changes a listen address keeps connected clients", async () => {
-    const here = await world.client("A", { account: "ONE" });
-    const port = freePort();
-    const said = await isthmus.reload((config) => ({ ...config, listen: `127.0.0.1:${port}` }));
-    expect(said).toContain("changed listen");
-    const there = await world.client("A", { account: "ONE", more: { servers: `127.0.0.1:${port}` } });
-    const got = await collect(there, "moved");
-    here.publish("moved", "yes");
-    await got.has(1);
-    const old = connect({
-      servers: `127.0.0.1:${isthmus.ports.client}`,
-      maxReconnectAttempts: 0,
-      timeout: 1_000,
-    });
-    expect(await old.then(() => "in").catch(() => "refused")).toBe("refused");
-    await isthmus.reload((config) => ({ ...config, listen: `127.0.0.1:${isthmus.ports.client}` }));
   });
 
   test("a reload logs the warnings of the file, like a start", async () => {

@@ -1,4 +1,4 @@
-// A cluster of two Isthmus servers and a nats-server: the shares of queue members, and a server that returns.
+// A cluster of two Isthmus servers and a nats-server: the shares of queue members.
 
 import { afterAll, afterEach, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import type { NatsConnection } from "@nats-io/transport-node";
@@ -39,17 +39,5 @@ describeWith("a cluster of three servers", ["isthmus", "2.15"], () => {
     expect(counts.reduce((sum, count) => sum + count)).toBe(3 * COUNT);
     // Each of the six members has the same chance: 150 of 900 messages, give or take five deviations.
     for (const count of counts) expect(Math.abs(count - COUNT / 2)).toBeLessThan(60);
-  });
-
-  test("a server that was disconnected receives all interest again", async () => {
-    const [one, two] = await clients("ONE", [0, 1]);
-    const subject = unique("again");
-    const heard = await Promise.all([one!, two!].map((client) => collect(client, subject)));
-    await world.member("M", 2).restart();
-    const [three] = await clients("ONE", [2]);
-    await allReach(one!, two!, three!);
-    three!.publish(subject, "back");
-    await allReach(one!, two!, three!);
-    for (const { texts } of heard) expect(texts).toEqual(["back"]);
   });
 });

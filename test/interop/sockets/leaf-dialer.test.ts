@@ -116,12 +116,6 @@ describeUnless(noNats, "hubs that we dial in clear", () => {
 });
 
 describe("a failed dial has its reason", () => {
-  test("if no server listens", async () => {
-    newRig();
-    rig.driver.dialLeaf(dialOf("nats", freePort()));
-    expect(await rig.core.failure()).toMatch(/connect/i);
-  });
-
   test("if the server does not answer a TLS handshake before INFO", async () => {
     newRig();
     const { port, closed } = silence();

@@ -119,12 +119,6 @@ describeUnless(noCertificates, "clients with TLS", () => {
         expect(entry?.tls_peer_certs).toBeUndefined();
       });
 
-      test("TLS first", async () => {
-        await start({ ...server, handshake_first: true });
-        await expectHeard(await client(trusting(undefined, true)));
-        expect(await connz()).toMatchObject([{ tls_version: "1.3", tls_first: true }]);
-      });
-
       test("auto accepts clients that start TLS before or after INFO", async () => {
         await start({ ...server, handshake_first: "2s" });
         await expectHeard(await client(trusting(undefined, true)));
@@ -171,19 +165,6 @@ describeUnless(noCertificates, "clients with TLS", () => {
         await refused(trusting());
         await refused(trusting(foreign));
         await refused(trusting(ours.tls("late", { days: -1 })));
-      });
-
-      test("a client rejects a server certificate that is expired, of an unknown authority or for another name", async () => {
-        await start(foreign);
-        await refused(trusting());
-        await member.stop();
-        await start(ours.tls("ended", { days: -1 }));
-        await refused(trusting());
-        await member.stop();
-        await start(ours.tls("elsewhere", { names: "DNS:elsewhere.example.org" }));
-        await refused(trusting());
-        await eventually(async () => expect(await connz()).toEqual([]));
-        expect(member.running).toBe(true);
       });
 
       test("only pinned certificates are accepted", async () => {

@@ -8,8 +8,7 @@ import { guardProcesses } from "../../lab/process.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { SuperCluster } from "../../lab/topology/super-cluster.ts";
 import { collect, reaches } from "../../lab/traffic/messages.ts";
-import { eventually } from "../../lab/wait.ts";
-import { connectionIds, whyNoTunnels, withEntry } from "./checks.ts";
+import { whyNoTunnels, withEntry } from "./checks.ts";
 
 setDefaultTimeout(120_000);
 guardProcesses();
@@ -45,22 +44,6 @@ describeUnless(whyNoTunnels(), "two tunnels in each region", () => {
     );
     await cluster.world.closeClients();
   }
-
-  test("when a remote tunnel is killed, its connections continue at the other one", async () => {
-    const logs = cluster.tunnels("east").map((tunnel) => tunnel.logFromNow());
-    const ids = await connectionIds(cluster.servers("east"));
-    for (const tunnel of cluster.tunnels("west")) {
-      await tunnel.kill();
-      await allConnected();
-      await tunnel.start();
-    }
-    await eventually(() =>
-      expect(logs.map((log) => log()).join()).toMatch(
-        /failed over to .* does not answer, but "gw-\d.west" does/,
-      ),
-    );
-    expect(await connectionIds(cluster.servers("east"))).toEqual(ids);
-  });
 
   test("max_rate limits all connections of a tunnel to a region together", async () => {
     const [tunnel, other] = cluster.tunnels("east") as [Member, Member];

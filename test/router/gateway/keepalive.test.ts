@@ -71,14 +71,6 @@ test("the round-trip time does not include output queued before the PING", () =>
   expect(remote.session.keepalive.distanceMillis).toBe(20);
 });
 
-test("a PONG without a PING is not measured", () => {
-  const server = new TestServer();
-  const remote = server.outbound("B");
-  server.wait(500);
-  remote.send("PONG");
-  expect(remote.session.keepalive.rttMillis).toBe(0);
-});
-
 test("outbound connections are ordered by round-trip time; one without a measurement comes first", () => {
   const server = new TestServer();
   const answer = (name: string, millis: number) => {

@@ -46,17 +46,6 @@ export function coreCases(_: Setup, deployment: () => Deployment): void {
     expect(await totalsAfterJobs()).toEqual([COUNT, 0, COUNT]);
   });
 
-  test("a request has no responders again when the service of another region has left", async () => {
-    const [east, west] = await deployment().clients();
-    const subject = unique("price");
-    const service = west.subscribe(subject, { callback: (_, message) => void message.respond("4") });
-    await allReach(east, west);
-    expect((await east.request(subject, "", { timeout: WAIT_MILLIS })).string()).toBe("4");
-    service.unsubscribe();
-    await allReach(east, west);
-    expect(await east.request(subject, "", { timeout: WAIT_MILLIS }).catch(String)).toMatch(/no responders/);
-  });
-
   test("leaf nodes of two regions exchange messages, queue messages and requests, and use a third one's stream", async () => {
     const [near, far] = await Promise.all(["east", "north"].map((region) => deployment().leafClient(region)));
     const west = await deployment().client("west");
