@@ -3,6 +3,7 @@ import * as fc from "fast-check";
 import { readObject } from "../../src/protocol/documents.ts";
 import { type LeafInfo, leafConnect, leafInfo } from "../../src/protocol/leaf-documents.ts";
 import { bytes } from "../support/bytes.ts";
+import { SAYS_NOTHING } from "./leaf-info.ts";
 
 /** The document stands between other bytes, to detect reads outside its range. */
 function fieldsOf(text: string): ReadonlyMap<string, unknown> {
@@ -11,33 +12,6 @@ function fieldsOf(text: string): ReadonlyMap<string, unknown> {
 }
 
 const infoOf = (document: object): LeafInfo => leafInfo(fieldsOf(JSON.stringify(document)));
-
-const SAYS_NOTHING: LeafInfo = {
-  serverId: "",
-  serverName: "",
-  version: "",
-  proto: 0,
-  headers: false,
-  clientId: 0,
-  nonce: "",
-  urls: null,
-  webSocketUrls: [],
-  cluster: "",
-  compression: null,
-  infoOnConnect: false,
-  connectInfo: false,
-  remoteAccount: "",
-  tlsRequired: false,
-  tlsVerify: false,
-  maxPayload: 0,
-  isSystem: false,
-  import: null,
-  export: null,
-  jetStream: false,
-  domain: "",
-  gateway: "",
-  resumableVersion: 0,
-};
 
 /** In the format of 2.15.2. */
 const FIRST =

@@ -23,6 +23,7 @@ import {
 } from "../../src/protocol/leaf-writer.ts";
 import { byteByByte, bytes } from "../support/bytes.ts";
 import { Desk, type Line, type Reading, readAll, takeServer } from "../support/readings.ts";
+import { SAYS_NOTHING } from "./leaf-info.ts";
 
 const HUB: LeafServerInfo = {
   serverId: "NTEST",
@@ -84,36 +85,9 @@ const infoOf = (line: string): LeafInfo => leafInfo(fieldsOf(line, "Info"));
 const connectOf = (line: string): LeafConnect => leafConnect(fieldsOf(line, "Connect"));
 const namesOf = (line: string, op = "Info"): string[] => [...fieldsOf(line, op).keys()];
 
-const NOTHING_SAID: LeafInfo = {
-  serverId: "",
-  serverName: "",
-  version: "",
-  proto: 0,
-  headers: false,
-  clientId: 0,
-  nonce: "",
-  urls: null,
-  webSocketUrls: [],
-  cluster: "",
-  compression: null,
-  infoOnConnect: false,
-  connectInfo: false,
-  remoteAccount: "",
-  tlsRequired: false,
-  tlsVerify: false,
-  maxPayload: 0,
-  isSystem: false,
-  import: null,
-  export: null,
-  jetStream: false,
-  domain: "",
-  gateway: "",
-  resumableVersion: 0,
-};
-
 /** The fields of each of our INFOs. */
 const LASTING: LeafInfo = {
-  ...NOTHING_SAID,
+  ...SAYS_NOTHING,
   domain: "no.jetstream",
   serverId: "NTEST",
   serverName: "east-1",
@@ -201,7 +175,7 @@ test("the INFO that starts compression is identical to nats-server's", () => {
       '"headers":false,"max_payload":0,"client_id":5,"compression":"s2_auto"}\r\n',
   );
   expect(infoOf(leafCompressionInfoLine(5, "s2_fast", 1_000))).toEqual({
-    ...NOTHING_SAID,
+    ...SAYS_NOTHING,
     maxPayload: 1_000,
     clientId: 5,
     compression: "s2_fast",
