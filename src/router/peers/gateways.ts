@@ -80,9 +80,9 @@ export class Gateways implements InboundHost, OutboundHost {
   readonly completeWriter: CommandWriter;
   /** The bytes sent to each region. Call countUsage() to bring it up to date. */
   readonly usage: WireUsage;
-  /** The cached INFO lines, with the options and routes from which they were built. A change replaces those
-   *  objects, so comparing their identity shows whether the cache is current. */
-  #info: (OwnInfo & { readonly options: GatewayOptions; readonly routes: unknown }) | null = null;
+  /** The cached INFO lines, with the options and URLs from which they were built. A reload replaces the
+   *  options, so comparing their identity shows whether they are current. */
+  #info: (OwnInfo & { readonly options: GatewayOptions; readonly urls: string }) | null = null;
 
   constructor(
     private readonly core: GatewaysCore,
@@ -206,13 +206,13 @@ export class Gateways implements InboundHost, OutboundHost {
 
   get info(): OwnInfo {
     const { options } = this;
-    const routes = this.core.routes.ready;
-    if (this.#info?.options !== options || this.#info.routes !== routes) {
-      const all = [options.identity.url, ...routes.map(({ peer }) => peer.addresses.gateway)];
-      const urls = [...new Set(all)].filter((url) => url !== "");
-      const line = (offers: boolean, ids = false) => bytesOf(infoLine(options.identity, offers, urls, ids));
+    const all = [options.identity.url, ...this.core.routes.ready.map(({ peer }) => peer.addresses.gateway)];
+    const list = [...new Set(all)].filter((url) => url !== "");
+    const urls = JSON.stringify(list);
+    if (this.#info?.options !== options || this.#info.urls !== urls) {
+      const line = (offers: boolean, ids = false) => bytesOf(infoLine(options.identity, offers, list, ids));
       const greeting = line(offersResumable(options.resumable));
-      this.#info = { options, routes, greeting, plain: line(false), withIdentities: line(false, true) };
+      this.#info = { options, urls, greeting, plain: line(false), withIdentities: line(false, true) };
     }
     return this.#info;
   }

@@ -207,8 +207,10 @@ export class Routes implements RouteHost, RouteTable {
 
   #joined(session: RouteSession, now: Millis): void {
     const { cluster } = this.core.knownServers;
-    if (this.#isComplete(session.peer.serverId)) cluster.joined(session);
-    else cluster.joining(session, now);
+    const { serverId } = session.peer;
+    if (!this.#isComplete(serverId)) return cluster.joining(session, now);
+    // Only the remote of the first connection lasts, and tells why the server cannot be dialed.
+    cluster.joined(this.#poolTo(serverId).find(({ share }) => share.slot === 0) ?? session);
   }
 
   isConnected(serverId: string): boolean {
