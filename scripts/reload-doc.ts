@@ -45,7 +45,7 @@ These changes close a connection and open it again. **Messages are lost until th
 - Changing \`reconnect\` or \`dial_timeout\` in \`leafnodes\` reconnects to all hubs.
 - Changing \`other_operator\` in an entry of \`gateway.gateways\` reconnects that region.
 - Changing \`permissions\`, \`compression\`, \`pool_size\` or \`accounts\` in \`cluster\` reconnects all
-  routes. While \`accounts\` differs between two boxes, the accounts that only one of them lists have no route.
+  routes. While \`accounts\` differs between two boxes, an account that only one of them lists has no route.
 
 In a [pair of sidecars](../how-to/sidecars.md#high-availability-and-upgrades), one sidecar is active and the
 other is a standby. Before the active sidecar applies one of these changes, it hands the traffic over to the

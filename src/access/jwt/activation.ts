@@ -9,17 +9,21 @@ import { isRefusal, type JwtRefusal, quoted, refuse } from "./refusal.ts";
 import { covers, subjectFaults } from "./subject-rules.ts";
 import type { Trust } from "./trust.ts";
 
-/** A JWT can hold a thousand tokens, and its imports are checked again whenever an exporter changes. Only the
- *  signature is remembered, because everything else depends on the time and on the exporter's claims. */
-const VERIFIED = new WeakMap<ImportClaim, ActivationClaims | JwtRefusal>();
+/** An import remembers its verified token, because a JWT can hold a thousand of them, and they are checked
+ *  again whenever an exporter changes. The time and the exporter's claims are still checked each time. */
+interface RememberingClaim extends ImportClaim {
+  verified?: { readonly token: string; readonly claims: ActivationClaims | JwtRefusal };
+}
 
 /** Returns the claims of the import's token if its signature matches its stated issuer. It does not check
  *  whether that issuer is trusted. */
-function activationOf(claim: ImportClaim): ActivationClaims | JwtRefusal {
-  return VERIFIED.getOrInsertComputed(claim, verify);
+function activationOf(claim: RememberingClaim): ActivationClaims | JwtRefusal {
+  const { token } = claim;
+  if (claim.verified?.token !== token) claim.verified = { token, claims: verify(token) };
+  return claim.verified.claims;
 }
 
-function verify({ token }: ImportClaim): ActivationClaims | JwtRefusal {
+function verify(token: string): ActivationClaims | JwtRefusal {
   const read = readClaims(token, "activation");
   if (isRefusal(read)) return read;
   const { issuer } = read.claims;
