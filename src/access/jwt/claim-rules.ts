@@ -245,10 +245,8 @@ const TRANSFORM_FAULT_CHARACTERS_MAX = 256;
 /** Replaces {{account-hash()}} by a literal, because the JWT is valid for nats-server, which supports that
  *  function. Returns null for its variants and for arguments, which no mapping may have. */
 function withoutAccountHash(subject: string): string | null {
-  const tokens = subject
-    .split(".")
-    .map((token) => (/^\{\{[aA]ccount-[hH]ash\(\)\}\}$/.test(token) ? "hash" : token));
-  return tokens.some((token) => /^\{\{account-hash.*\)\}\}$/i.test(token)) ? null : tokens.join(".");
+  const rest = subject.replaceAll(/(^|\.)\{\{[aA]ccount-[hH]ash\(\)\}\}(?=\.|$)/g, "$1hash");
+  return /(?:^|\.)\{\{account-hash[^.]*\)\}\}(?:\.|$)/i.test(rest) ? null : rest;
 }
 
 function keyFaults({ signingKeys, strictSigningKeyUsage, authorization }: AccountClaims): string[] {

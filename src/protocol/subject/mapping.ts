@@ -173,10 +173,8 @@ interface Info {
 function infoOf(subject: string): Info | null {
   const tokens = subject.split(".");
   const stars: number[] = [];
-  for (const [at, token] of tokens.entries()) {
-    if (token === "" || (token === ">" && at !== tokens.length - 1)) return null;
-    if (token === "*") stars.push(at);
-  }
+  if (tokens.includes("") || tokens.slice(0, -1).includes(">")) return null;
+  for (let at = tokens.indexOf("*"); at >= 0; at = tokens.indexOf("*", at + 1)) stars.push(at);
   return { tokens, stars, hasTail: tokens.at(-1) === ">" };
 }
 

@@ -45,6 +45,8 @@ const NAMES: readonly (readonly [FunctionName, RegExp])[] = (
 /** The rest of a function, up to its last closing parenthesis and braces. */
 const ARGUMENTS = /^(.*)\)\s*\}\}/s;
 
+const NON_ASCII = /\P{ASCII}/u;
+
 const INT32_MAX = 2 ** 31 - 1;
 const FNV_OFFSET = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
@@ -116,6 +118,8 @@ function withArguments(
 /** Converts a text to one character per UTF-8 byte. Tokens are held in that form, so literals and
  *  delimiters must be too. */
 export function byteCharacters(text: string): string {
+  // The mappings of one JWT can have nearly 400,000 tokens, and encoding each of them would stall the server.
+  if (!NON_ASCII.test(text)) return text;
   const bytes = bytesOf(text);
   return latin1TextOf(bytes, 0, bytes.length);
 }
