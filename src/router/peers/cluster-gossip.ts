@@ -78,10 +78,8 @@ export class ClusterGossip {
   lameDuckReceived({ peer }: RouteSession, now: Millis): void {
     // Only client URLs are removed: leaf nodes and gateways may still connect. A repeated INFO is harmless.
     const { clients, webSocket } = peer.addresses;
-    for (const each of this.routes.ready) {
-      if (each.peer.serverId === peer.serverId)
-        each.identified({ addresses: { ...each.peer.addresses, clients: [], webSocket: [] } });
-    }
+    for (const each of this.routes.poolTo(peer.serverId))
+      each.identified({ addresses: { ...each.peer.addresses, clients: [], webSocket: [] } });
     this.addressesChanged({ ...NO_ADDRESSES, clients, webSocket }, now);
   }
 }

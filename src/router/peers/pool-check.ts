@@ -6,6 +6,7 @@
 import { type Millis, NEVER } from "../../lib/clock.ts";
 import { dedicatedAccounts } from "../../protocol/route-documents.ts";
 import type { RouteSession } from "../route/session.ts";
+import type { Routes } from "./routes.ts";
 import type { RoutesCore } from "./routes-core.ts";
 
 /** How long the rest of a pool may take to connect after its first connection. */
@@ -24,7 +25,7 @@ export class PoolCheck {
       RoutesCore,
       "options" | "system" | "accounts" | "ownAccounts" | "environment"
     >,
-    private readonly routes: { readonly ready: readonly RouteSession[] },
+    private readonly routes: Pick<Routes, "ready" | "poolTo">,
   ) {}
 
   routeReady(route: RouteSession, now: Millis): void {
@@ -68,7 +69,7 @@ export class PoolCheck {
   /** Logs an error for each `expected` account that exists here but has no dedicated route to that server. */
   #compare({ peer, fields }: RouteSession, expected: ReadonlySet<string>): void {
     const { accounts, ownAccounts, environment } = this.core;
-    const routes = this.routes.ready.filter((route) => route.peer.serverId === peer.serverId);
+    const routes = this.routes.poolTo(peer.serverId);
     for (const id of ownAccounts) {
       const account = accounts.text(id);
       if (!expected.has(account) || routes.some(({ share }) => share.slot === account)) continue;

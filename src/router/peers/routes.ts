@@ -161,7 +161,7 @@ export class Routes implements RouteHost, RouteTable {
   }
 
   hasRoute(serverId: string, slot: PoolSlot): boolean {
-    return this.#poolTo(serverId).some(
+    return this.poolTo(serverId).some(
       ({ peer, share, isMutual }) => peer.isIsthmus && isMutual && (share.size === 0 || share.slot === slot),
     );
   }
@@ -210,18 +210,18 @@ export class Routes implements RouteHost, RouteTable {
     const { serverId } = session.peer;
     if (!this.#isComplete(serverId)) return cluster.joining(session, now);
     // Only the remote of the first connection lasts, and tells why the server cannot be dialed.
-    cluster.joined(this.#poolTo(serverId).find(({ share }) => share.slot === 0) ?? session);
+    cluster.joined(this.poolTo(serverId).find(({ share }) => share.slot === 0) ?? session);
   }
 
   isConnected(serverId: string): boolean {
-    return this.#poolTo(serverId).length > 0;
+    return this.poolTo(serverId).length > 0;
   }
 
   /** Whether all numbered connections to this server are up. Readiness and drains ask for no more, because
    *  the dedicated routes are missing during a rolling change of `system_account` or `cluster.accounts`. */
   hasPool(serverId: string): boolean {
     // A nats-server with a smaller pool than ours also opens connections that carry no account.
-    const used = this.#poolTo(serverId).filter(
+    const used = this.poolTo(serverId).filter(
       ({ share: { slot, size } }) => typeof slot === "number" && slot < Math.max(1, size),
     );
     return used.length > 0 && used.length >= used[0]!.share.size;
@@ -231,13 +231,14 @@ export class Routes implements RouteHost, RouteTable {
    *  it refuses those of accounts that it has not loaded. */
   #isComplete(serverId: string): boolean {
     if (!this.hasPool(serverId)) return false;
-    const pool = this.#poolTo(serverId);
+    const pool = this.poolTo(serverId);
     const { share, peer, options } = pool[0]!;
     if (share.size === 0 || !peer.isIsthmus) return true;
     return options.dedicated.isSubsetOf(new Set(pool.map((route) => route.share.slot)));
   }
 
-  #poolTo(serverId: string): RouteSession[] {
+  /** The established routes to one server. */
+  poolTo(serverId: string): RouteSession[] {
     return this.ready.filter(({ peer }) => peer.serverId === serverId);
   }
 
@@ -282,7 +283,7 @@ export class Routes implements RouteHost, RouteTable {
    *  the old route, so we reconnect and get all interest again. */
   #accountMoves({ peer: { serverId }, egress }: RouteSession, { moveId }: RouteInfo): void {
     egress.text(routeMovedLine(moveId));
-    for (const each of this.#poolTo(serverId)) each.close("Configuration Changed");
+    for (const each of this.poolTo(serverId)) each.close("Configuration Changed");
   }
 
   routeMessage(session: RouteSession, now: Millis): void {
