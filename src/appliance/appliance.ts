@@ -34,7 +34,7 @@ import { coreOptions } from "./core-options.ts";
 import { DescriptorWatch } from "./descriptor-watch.ts";
 import { drain } from "./drain.ts";
 import { GcTrigger } from "./gc-trigger.ts";
-import { Listeners } from "./listeners.ts";
+import { Listeners, tlsSettings } from "./listeners.ts";
 import { ServerLog } from "./log/output.ts";
 import { LossWatch } from "./loss-watch.ts";
 import { connectionTls, logMonitoringListeners, monitorOptions, notReadyText } from "./monitoring.ts";
@@ -105,7 +105,7 @@ export class IsthmusServer {
     this.#runFiles = new RunFiles(this.log);
     this.#tls = new TlsContexts(configuration);
     this.#certificates = new CertificateWatch(this.#tls.uses, this.#clock, this.log);
-    this.#driver = new Driver(this.#clock, this.#tls, SYSTEM_SOCKETS);
+    this.#driver = new Driver(this.#clock, tlsSettings(configuration, this.#tls), SYSTEM_SOCKETS);
     this.#driver.connectionRates.set(configuration.connectionRates);
     const inUse = () => ({ loaded: this.#loaded, tls: this.#tls, certificates: this.#certificates });
     this.#selfChecks = new SelfChecks(inUse, this.#driver, load, file);
@@ -359,7 +359,7 @@ export class IsthmusServer {
     this.#loadedAt = dateOf(this.#clock);
     this.#tls = tls;
     this.#certificates.replace(tls.uses, () => tls.renew());
-    this.#driver.setTls(tls);
+    this.#driver.setTls(tlsSettings(next.configuration, tls));
     this.#driver.connectionRates.set(next.configuration.connectionRates);
     this.#certificates.stop();
     this.#certificates = new CertificateWatch(tls.uses, this.#clock, this.log);

@@ -8,7 +8,7 @@ import { type BoundAddress, formatAddress } from "../config/schema/address.ts";
 import { urlKey } from "../connection/gateway/options.ts";
 import type { Driver } from "../connection/net/driver.ts";
 import type { StagedListener } from "../connection/net/listener-set.ts";
-import { listenerTls } from "../connection/tls/settings.ts";
+import { listenerTls, type TlsSettings } from "../connection/tls/settings.ts";
 import type { Log } from "../lib/log.ts";
 import { Stage } from "../lib/staged.ts";
 import { announcedAddress } from "./announced-addresses.ts";
@@ -57,7 +57,7 @@ export class Listeners {
         this.driver.tunnelPorts.stage(
           listen?.host ?? "",
           tunnel?.ports ?? new Map(),
-          listenerTls(tls, "gateway"),
+          listenerTls(tlsSettings(next, tls), "gateway"),
         ),
       );
     } catch (error) {
@@ -125,6 +125,29 @@ export class Listeners {
     const servers = tunnel.clusterUrls.map(urlKey).join(", ");
     this.log.info(`Tunnel for the nats-servers at ${servers}, with system account "${tunnel.systemAccount}"`);
   }
+}
+
+/** Combines the TLS contexts with the options that say when each listener starts a handshake. */
+export function tlsSettings({ client, leaf }: Configuration, contexts: TlsContexts): TlsSettings {
+  const { clients, routes, gateways, remotes, leafs, hubs, proxies } = contexts;
+  return {
+    clients: {
+      context: clients,
+      handshakeFirst: client.tls?.handshakeFirst ?? false,
+      allowClear: client.tls?.allowClear ?? false,
+      handshakesPerSecondMax: client.tls?.handshakesPerSecondMax ?? null,
+    },
+    routes,
+    gateways,
+    remotes,
+    leafs: {
+      context: leafs,
+      handshakeFirst: leaf?.listener?.tls?.handshakeFirst ?? false,
+      handshakesPerSecondMax: leaf?.listener?.tls?.handshakesPerSecondMax ?? null,
+      remotes: hubs,
+      proxies,
+    },
+  };
 }
 
 function addressOf(kind: ListenerName, configuration: Configuration): BoundAddress | null {

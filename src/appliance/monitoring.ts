@@ -29,8 +29,7 @@ function peerOf(certificate: X509Certificate): PeerCertificate {
 export function monitorOptions({ monitor }: Configuration, { clients }: TlsContexts): MonitorOptions {
   if (monitor === null) return { clear: null, secure: null, basePath: "" };
   const { listen: clear, secureListen, basePath } = monitor;
-  const context = clients.context;
-  const secure = secureListen === null || context === null ? null : { ...secureListen, context };
+  const secure = secureListen === null || clients === null ? null : { ...secureListen, context: clients };
   return { clear, secure, basePath };
 }
 

@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { coreOptions } from "../../src/appliance/core-options.ts";
+import { tlsSettings } from "../../src/appliance/listeners.ts";
 import { TlsContexts } from "../../src/appliance/secrets/tls-contexts.ts";
 import type { Configuration } from "../../src/config/blocks/config.ts";
 import { formatDiagnostic } from "../../src/config/schema/diagnostic.ts";
@@ -128,7 +129,8 @@ function given(configuration: Configuration) {
 
 /** The TLS options of sockets. */
 function tlsOf(configuration: Configuration) {
-  const { clients, routes, gateways, remotes, leafs, webSocket } = new TlsContexts(configuration);
+  const contexts = new TlsContexts(configuration);
+  const { clients, routes, gateways, remotes, leafs } = tlsSettings(configuration, contexts);
   return {
     clients: { ...clients, context: accepting(clients.context) },
     routes: routes && [accepting(routes), dialing(routes)],
@@ -138,7 +140,7 @@ function tlsOf(configuration: Configuration) {
     hubs: [...leafs.remotes.values()].map(dialing),
     proxies: [...leafs.proxies.values()].map((proxy) => [proxy.verifiedClient("host"), proxy.timeoutMillis]),
     // The timeout of its tls block has no effect: handshake_timeout is used.
-    webSocket: webSocket && [webSocket.server, pinning(webSocket)],
+    webSocket: contexts.webSocket && [contexts.webSocket.server, pinning(contexts.webSocket)],
   };
 }
 

@@ -1,7 +1,6 @@
 // Creates the TLS contexts for the configuration's tls blocks, and reads their certificate files.
 
 import type { Configuration } from "../../config/blocks/config.ts";
-import type { LeafConfiguration } from "../../config/blocks/leafnodes.ts";
 import type { CallerTlsConfiguration } from "../../config/blocks/resolver.ts";
 import type { ListenerTlsConfiguration, TlsConfiguration } from "../../config/blocks/tls.ts";
 import { readBytes } from "../../config/load.ts";
@@ -10,21 +9,22 @@ import type { ResolverTls } from "../../connection/net/account-fetch.ts";
 import type { TlsFiles } from "../../connection/tls/certificate.ts";
 import { TlsContext } from "../../connection/tls/context.ts";
 import { checkOptions, type TlsOptions } from "../../connection/tls/options.ts";
-import type { LeafTls, ListenerTls, TlsSettings } from "../../connection/tls/settings.ts";
 import { textOf } from "../../lib/bytes.ts";
 import { checkSupported, type TlsUse } from "./certificate-checks.ts";
 
-/** The contexts of all tls blocks. Throws an Error that names a block with unusable files. */
-export class TlsContexts implements TlsSettings {
+/** The contexts of all tls blocks. A listener without TLS has null. Throws an Error that names a block with
+ *  unusable files. */
+export class TlsContexts {
   readonly uses: TlsUse[] = [];
-  readonly clients: ListenerTls;
-  /** null: routes do not use TLS. */
+  readonly clients: TlsContext | null;
   readonly routes: TlsContext | null;
-  /** null: gateways do not use TLS. */
   readonly gateways: TlsContext | null;
   /** Remote gateways by name. */
   readonly remotes: ReadonlyMap<string, TlsContext>;
-  readonly leafs: LeafTls;
+  readonly leafs: TlsContext | null;
+  /** The entries of `leafnodes.remotes` and their proxies, by index. */
+  readonly hubs: ReadonlyMap<number, TlsContext>;
+  readonly proxies: ReadonlyMap<number, TlsContext>;
   readonly webSocket: TlsContext | null;
   readonly #renewals: (() => void)[] = [];
   readonly #isTunnel: boolean;
@@ -38,48 +38,34 @@ export class TlsContexts implements TlsSettings {
     private before: TlsContexts | null = null,
   ) {
     this.#isTunnel = Boolean(gateway?.tunnel);
-    this.clients = {
-      // Without a certificate, INFO only announces TLS, which a proxy in front of this server provides.
-      context: this.#listener("clients", client.tls?.certFile === null ? null : client.tls),
-      handshakeFirst: client.tls?.handshakeFirst ?? false,
-      allowClear: client.tls?.allowClear ?? false,
-      handshakesPerSecondMax: client.tls?.handshakesPerSecondMax ?? null,
-    };
+    // Without a certificate, INFO only announces TLS, which a proxy in front of this server provides.
+    this.clients = this.#listener("clients", client.tls?.certFile === null ? null : client.tls);
     this.routes = this.#listener("routes", cluster?.tls ?? null);
     this.gateways = this.#listener("gateways", gateway?.tls ?? null, gateway?.advertise?.host);
     // A tunnel dials its nats-server under the name of its own cluster.
     const own = gateway?.tunnel ? [{ name: gateway.name, tls: gateway.tunnel.hopTls }] : [];
     const dialed = [...(gateway?.remotes ?? []), ...own];
     this.remotes = this.#all(dialed, ({ name, tls }) => [name, `gateway ${name}`, tls]);
-    this.leafs = this.#leafs(leaf);
+    this.leafs = this.#listener("leafnodes", leaf?.listener?.tls ?? null);
+    const hubs = [...(leaf?.remotes ?? []).entries()];
+    this.hubs = this.#all(hubs, ([at, { tls }]) => [at, `leafnodes.remotes[${at}]`, tls]);
+    this.proxies = this.#all(hubs, ([at, { proxyTls }]) => [at, `leafnodes.remotes[${at}].proxy`, proxyTls]);
     this.webSocket = this.#listener("websocket", webSocket?.tls ?? null);
     this.before = null;
   }
 
   get notAfter(): Running["notAfter"] {
     return {
-      client: this.clients.context?.notAfter ?? null,
+      client: this.clients?.notAfter ?? null,
       websocket: this.webSocket?.notAfter ?? null,
       gateway: this.gateways?.notAfter ?? null,
-      leafnode: this.leafs.context?.notAfter ?? null,
+      leafnode: this.leafs?.notAfter ?? null,
     };
   }
 
   /** Applies the new files to all handshakes from now on. */
   renew(): void {
     for (const renew of this.#renewals.splice(0)) renew();
-  }
-
-  #leafs(leaf: LeafConfiguration | null): LeafTls {
-    const listenerTls = leaf?.listener?.tls ?? null;
-    const remotes = [...(leaf?.remotes ?? []).entries()];
-    return {
-      context: this.#listener("leafnodes", listenerTls),
-      handshakeFirst: listenerTls?.handshakeFirst ?? false,
-      handshakesPerSecondMax: listenerTls?.handshakesPerSecondMax ?? null,
-      remotes: this.#all(remotes, ([at, { tls }]) => [at, `leafnodes.remotes[${at}]`, tls]),
-      proxies: this.#all(remotes, ([at, { proxyTls }]) => [at, `leafnodes.remotes[${at}].proxy`, proxyTls]),
-    };
   }
 
   /** Returns a context for each entry that has a tls block, under the key that `read` returns. */

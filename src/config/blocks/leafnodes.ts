@@ -426,8 +426,6 @@ export function buildLeaf(settings: Settings, leaf: LeafSettings) {
   };
 }
 
-export type LeafConfiguration = ReturnType<typeof buildLeaf>;
-
 function buildListener(leaf: LeafSettings) {
   const listen = listenAddress(leaf);
   if (listen === null) return null;

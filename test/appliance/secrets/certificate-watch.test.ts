@@ -72,18 +72,18 @@ describeUnless(why, "certificates on disk", () => {
     begin();
   });
 
-  const isOld = (): boolean => contexts.clients.context!.notAfter! < now + 150 * DAY;
+  const isOld = (): boolean => contexts.clients!.notAfter! < now + 150 * DAY;
 
   test("new files are used by all listeners that name them, once the files stop changing", () => {
-    const before = contexts.clients.context!.server;
+    const before = contexts.clients!.server;
     watch.check();
     put(made.renewed);
     watch.check();
     expect(isOld()).toBe(true);
     watch.check();
     expect(isOld()).toBe(false);
-    expect(contexts.gateways!.notAfter).toBe(contexts.clients.context!.notAfter);
-    expect(contexts.clients.context!.server).not.toBe(before);
+    expect(contexts.gateways!.notAfter).toBe(contexts.clients!.notAfter);
+    expect(contexts.clients!.server).not.toBe(before);
     expect(lines).toHaveLength(1);
     expect(lines[0]).toMatch(/^info TLS of clients, gateways: renewed from disk, expires at 20\d\d-/);
     watch.check();
@@ -93,7 +93,7 @@ describeUnless(why, "certificates on disk", () => {
 
   test("a renewal calls the context's listeners", () => {
     let told = 0;
-    contexts.clients.context!.onRenewal(() => told++);
+    contexts.clients!.onRenewal(() => told++);
     put(made.renewed);
     watch.check();
     watch.check();
