@@ -138,7 +138,9 @@ class SubjectTree {
 /** Returns a function that finds the other subjects that cover a subject, the widest first. */
 export function coverIndex(subjects: Iterable<string>): (inner: string) => string[] {
   const tree = new SubjectTree(subjects);
-  return (inner) => tree.containing(inner).filter((outer) => covers(outer, inner));
+  // The tree has compared all tokens, and differs from covers() only in letting a `*` contain `>`. Calling
+  // covers() for each result would take seconds for long subjects that hundreds of others cover.
+  return (inner) => tree.containing(inner).filter((outer) => endsWide(outer) || !endsWide(inner));
 }
 
 /** Returns a pair of subjects of which `outer` contains `inner`, or null if it finds no such pair. */

@@ -29,7 +29,7 @@ test("a wildcard for one token does not cover all following tokens", () => {
 const isContained = (inner: string, outer: string): boolean =>
   covers(outer, inner.replace(/(?<=^|\.)>$/, "*"));
 
-test("an overlap is found if and only if one subject contains another", async () => {
+test("overlaps and covering subjects are found as a comparison of all pairs finds them", async () => {
   await fc.assert(
     fc.property(fc.array(PATTERN, { maxLength: 6 }), (subjects) => {
       const found = overlap(subjects);
@@ -38,6 +38,8 @@ test("an overlap is found if and only if one subject contains another", async ()
       );
       expect(found !== null).toBe(exists);
       if (found !== null) expect(isContained(found.inner, found.outer)).toBe(true);
+      const [inner = "a", ...others] = new Set(subjects);
+      expect(new Set(coverIndex(others)(inner))).toEqual(new Set(others.filter((o) => covers(o, inner))));
     }),
     { numRuns: 5_000 },
   );
