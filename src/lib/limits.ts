@@ -296,6 +296,11 @@ export const WAITING_LOGINS_MAX = 4_096;
 export const JWT_MAPPINGS_MAX = 4_096;
 export const JWT_PERMISSIONS_MAX = 4_096;
 
+/** The tokens in all subjects of an account JWT's imports, exports and mappings, which are checked and
+ *  compiled in one step. A JWT of the largest size has room for more only if most of its tokens are very
+ *  short. Above the limit, the JWT is invalid. nats-server has no such limit. */
+export const JWT_TOKENS_MAX = 131_072;
+
 /** Timeout in milliseconds for fetching an account. */
 export const FETCH_MILLIS_MAX = 5_000;
 

@@ -1,7 +1,7 @@
 // Validates the claims of operator, account and user JWTs, with nats-server's messages, which are shown to
 // the account's owner. Source: client-and-auth.md §4.
 
-import { JWT_MAPPINGS_MAX, JWT_PERMISSIONS_MAX } from "../../lib/limits.ts";
+import { JWT_MAPPINGS_MAX, JWT_PERMISSIONS_MAX, JWT_TOKENS_MAX } from "../../lib/limits.ts";
 import { isAtLeast, NATS_VERSION } from "../../lib/version.ts";
 import { SubjectTransform } from "../../protocol/subject/mapping.ts";
 import type { AccountClaims, ExportClaim, ImportClaim, WeightedMapping } from "./account-claims.ts";
@@ -65,12 +65,18 @@ export function accountFaults(claims: AccountClaims): string[] {
 }
 
 /** Returns which of our own limits the claims exceed, or null. */
-function sizeFault({ mappings, defaultPermissions, signingKeys }: AccountClaims): string | null {
+function sizeFault(claims: AccountClaims): string | null {
+  const { mappings, defaultPermissions, signingKeys } = claims;
   const advice = "use wildcards to combine them";
   // A mapping without destinations costs as much as one with a single destination.
   const count = mappings.values().reduce((sum, { length }) => sum + Math.max(1, length), 0);
   if (count > JWT_MAPPINGS_MAX)
     return `the mappings have ${count} destinations, but Isthmus allows ${JWT_MAPPINGS_MAX}: ${advice}`;
+  const tokens = tokenCountOf(claims);
+  if (tokens > JWT_TOKENS_MAX) {
+    const what = `the subjects of the imports, exports and mappings have ${tokens} tokens`;
+    return `${what}, but Isthmus allows ${JWT_TOKENS_MAX}: ${advice}`;
+  }
   const templates = [...signingKeys].flatMap(([key, scope]) =>
     scope === null ? [] : [[`the template of ${truncated(key)}`, scope.template.permissions] as const],
   );
@@ -84,6 +90,19 @@ function sizeFault({ mappings, defaultPermissions, signingKeys }: AccountClaims)
       return `a list in ${where} has ${most} subjects, but Isthmus allows ${JWT_PERMISSIONS_MAX}: ${advice}`;
   }
   return null;
+}
+
+/** The source of a mapping counts once for each destination, because it is compiled with each of them. */
+function tokenCountOf({ imports, exports, mappings }: AccountClaims): number {
+  const countOf = (subject: string): number => (subject === "" ? 0 : subject.split(".").length);
+  return [
+    ...imports.flatMap(({ subject, localSubject, to }) => [subject, localSubject, to].map(countOf)),
+    ...exports.map(({ subject }) => countOf(subject)),
+    ...[...mappings].flatMap(([source, targets]) => [
+      countOf(source) * Math.max(1, targets.length),
+      ...targets.map(({ subject }) => countOf(subject)),
+    ]),
+  ].reduce((sum, count) => sum + count, 0);
 }
 
 function importFaults(claim: ImportClaim, importer: string): string[] {

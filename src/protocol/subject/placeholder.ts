@@ -118,7 +118,7 @@ function withArguments(
 /** Converts a text to one character per UTF-8 byte. Tokens are held in that form, so literals and
  *  delimiters must be too. */
 export function byteCharacters(text: string): string {
-  // The mappings of one JWT can have nearly 400,000 tokens, and encoding each of them would stall the server.
+  // The mappings of one JWT can have over 100,000 tokens, and encoding each of them would be slow.
   if (!NON_ASCII.test(text)) return text;
   const bytes = bytesOf(text);
   return latin1TextOf(bytes, 0, bytes.length);

@@ -249,6 +249,18 @@ describe("claims with any content", () => {
     expect(codeOf(read(4_096))).toBe("granted");
     expect(read(4_097)).toMatchObject({ text: expect.stringMatching(/4097 \w+, but Isthmus allows 4096/) });
   });
+
+  test.each<[string, (subject: string) => object]>([
+    ["exports", (subject) => ({ subject, type: "stream" })],
+    ["imports", (subject) => ({ subject, type: "stream", account: publicKey(createAccount()) })],
+  ])("with more than 131,072 tokens in their %s are refused", (field, entry) => {
+    const read = (count: number) => {
+      const list = subjects(count).map((start) => entry(start + ".a".repeat(1_022)));
+      const nats = { type: "account", version: 2, limits: { [field]: -1 }, [field]: list };
+      return asAccount(signed(operator, { sub: publicKey(home.keys), nats }));
+    };
+    expect([read(128), read(129)]).toEqual(["granted", "malformed"]);
+  });
 });
 
 test("no rejection contains a JWT, or more than a line of text from it", async () => {
