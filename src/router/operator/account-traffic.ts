@@ -33,11 +33,29 @@ export interface AccountTraffic {
   readonly refused: readonly string[];
 }
 
-/** Returns the imports and mappings that are valid at `nowSeconds`. `claimsOf` must return null for an
- *  unknown account. `defaultDomain` is the account's entry in `default_js_domain`. */
+/** An exporting account, with indexes of its exports that are built when an import needs them. An index takes
+ *  far more memory than the JWT, so this object should live only while imports are being computed. */
+export class Exporter {
+  readonly #indexes = new Map<ExportClaim["kind"], ExportIndex>();
+
+  constructor(readonly claims: AccountClaims) {}
+
+  indexOf(kind: ExportClaim["kind"]): ExportIndex {
+    const index =
+      this.#indexes.get(kind) ?? indexOf(this.claims.exports.filter((each) => each.kind === kind));
+    this.#indexes.set(kind, index);
+    return index;
+  }
+}
+
+/** Returns null for an unknown account. */
+export type ExporterLookup = (key: string) => Exporter | null;
+
+/** Returns the imports and mappings that are valid at `nowSeconds`. `defaultDomain` is the account's
+ *  entry in `default_js_domain`. */
 export function trafficOf(
   claims: AccountClaims,
-  claimsOf: (key: string) => AccountClaims | null,
+  exporterOf: ExporterLookup,
   trust: Trust,
   nowSeconds: number,
   server: Omit<JetStreamAccess, "isEnabled">,
@@ -48,7 +66,7 @@ export function trafficOf(
   const refused = ignoredIn(claims);
   const imported = new Set<string>();
   let until = 0;
-  const grants = grantsOf(claims, claimsOf, trust, nowSeconds, server.systemAccount);
+  const grants = grantsOf(claims, exporterOf, trust, nowSeconds, server.systemAccount);
   for (const each of claims.imports) {
     const found = grants.get(each)!;
     const key = `${each.kind} ${each.account} ${each.kind === "stream" ? each.subject : localSubjectOf(each)}`;
@@ -142,7 +160,7 @@ function builtInGrantOf(claim: ImportClaim, importer: string, exportsFor: Export
 /** Returns for each import the export that allows it, or the reason why there is none. */
 function grantsOf(
   { subject: importer, imports }: AccountClaims,
-  claimsOf: (key: string) => AccountClaims | null,
+  exporterOf: ExporterLookup,
   trust: Trust,
   nowSeconds: number,
   systemAccount: string,
@@ -151,16 +169,16 @@ function grantsOf(
   // Grouping keeps only one exporter's index in memory at a time.
   for (const group of Map.groupBy(imports, ({ kind, account }) => `${kind} ${account}`).values()) {
     const { kind, account } = group[0]!;
-    const exporter = claimsOf(account);
-    const exportsFor = indexOf(exporter?.exports.filter((each) => each.kind === kind) ?? []);
+    const exporter = exporterOf(account);
     const hasBuiltIns = account === systemAccount && kind === "service";
     for (const claim of group) {
       const fault = renamingFault(claim);
       if (fault !== null || exporter === null) grants.set(claim, fault ?? "the account is unknown");
       else {
+        const exportsFor = exporter.indexOf(kind);
         const named = exportsFor(exportedSubject(claim));
         const builtIn = hasBuiltIns ? builtInGrantOf(claim, importer, exportsFor) : null;
-        grants.set(claim, builtIn ?? grantOf(claim, importer, exporter, named, trust, nowSeconds));
+        grants.set(claim, builtIn ?? grantOf(claim, importer, exporter.claims, named, trust, nowSeconds));
       }
     }
   }

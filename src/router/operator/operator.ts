@@ -17,7 +17,7 @@ import { dateOf, type Millis, NEVER, timeOfDate } from "../../lib/clock.ts";
 import { FETCHES_MAX, WAITING_LOGINS_MAX } from "../../lib/limits.ts";
 import { type AccountMember, connectionTypeOf } from "../auth/account-connections.ts";
 import type { OperatorOptions } from "../auth/options.ts";
-import { trafficOf } from "./account-traffic.ts";
+import { Exporter, type ExporterLookup, trafficOf } from "./account-traffic.ts";
 import type { OperatorCore } from "./core.ts";
 import { type AccountFile, AccountResolver } from "./resolver.ts";
 import { SystemHubs, SystemPeers, serveResolverRequests } from "./resolver-peers.ts";
@@ -558,8 +558,17 @@ class AccountImports {
   /** Call it when an account has a new JWT. */
   changed(key: string): void {
     this.#update(key);
-    for (const importer of this.#importers.get(key) ?? []) if (importer !== key) this.#update(importer);
+    // All importers share one index of the exports, which can take a tenth of a second to build.
+    const exporter = this.#exporterOf(key);
+    const exporterOf: ExporterLookup = (each) => (each === key ? exporter : this.#exporterOf(each));
+    for (const importer of this.#importers.get(key) ?? [])
+      if (importer !== key) this.#update(importer, exporterOf);
   }
+
+  readonly #exporterOf: ExporterLookup = (key) => {
+    const claims = this.claimsOf(key);
+    return claims && new Exporter(claims);
+  };
 
   get deadline(): Millis {
     let earliest = NEVER;
@@ -572,7 +581,7 @@ class AccountImports {
     for (const [key, at] of this.#expiries) if (at <= date) this.#update(key);
   }
 
-  #update(key: string): void {
+  #update(key: string, exporterOf = this.#exporterOf): void {
     const claims = this.claimsOf(key);
     if (claims === null) return;
     const { clock, log } = this.core.environment;
@@ -580,9 +589,15 @@ class AccountImports {
     const nowSeconds = Math.floor(dateOf(clock) / MILLIS_PER_SECOND);
     const { accounts, client } = this.core.options;
     const server = { systemAccount: accounts.systemAccount, domain: client.domain ?? "" };
-    const { claimsOf, trust } = this;
     const defaultDomain = accounts.defaultDomains?.get(key);
-    const { options, until, refused } = trafficOf(claims, claimsOf, trust, nowSeconds, server, defaultDomain);
+    const { options, until, refused } = trafficOf(
+      claims,
+      exporterOf,
+      this.trust,
+      nowSeconds,
+      server,
+      defaultDomain,
+    );
     for (const why of refused) if (!this.#logged.get(key)?.has(why)) log.warn(`Account ${key}: ${why}`);
     if (refused.length > 0) this.#logged.set(key, new Set(refused));
     else this.#logged.delete(key);

@@ -12,6 +12,7 @@ import { NEVER } from "../../../src/lib/clock.ts";
 import { hashBytes, hashStart } from "../../../src/lib/hash.ts";
 import { FETCHES_MAX } from "../../../src/lib/limits.ts";
 import type { ResolverOptions } from "../../../src/router/auth/options.ts";
+import { Exporter } from "../../../src/router/operator/account-traffic.ts";
 import { PLAIN_LINK } from "../../../src/wan/options.ts";
 import { granted } from "../../access/jwt/corpus.ts";
 import {
@@ -477,6 +478,16 @@ describe("an updated account JWT", () => {
     peer.send("PUB b 2", "hi");
     expect(peer.received()).toEqual([]);
     expect(other.received()).toEqual(["MSG b 2 2", "hi"]);
+  });
+
+  test("indexes its exports once for all importers", async () => {
+    const [red] = await accountAndUser();
+    const imports = [{ name: "a", subject: "a.b", type: "stream", account: publicKey(red.keys) }];
+    const server = serverOf([red, await account({ imports }), await account({ imports })]);
+    using indexOf = spyOn(Exporter.prototype, "indexOf");
+    update(server, await renewed(red, { exports: [{ name: "a", subject: "a.>", type: "stream" }] }));
+    const indexes = indexOf.mock.results.map(({ value }) => value);
+    expect([indexes.length, new Set(indexes).size]).toEqual([2, 1]);
   });
 
   test("compiles the default permissions once for all connections", async () => {
