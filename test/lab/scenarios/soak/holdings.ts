@@ -30,8 +30,9 @@ const GROWTH_MAX: Holding = {
 };
 /** Replies are remembered for 4 seconds. */
 const FORGET_MILLIS = 4_500;
-/** A closed connection may linger. */
-const RETURN_MILLIS = 15_000;
+/** A leak shows in every sample, unlike a login probe's connection, which lingers for two seconds. */
+const SAMPLES = 4;
+const PROBE_MILLIS = 15_000;
 const REST_MILLIS = 90_000;
 
 /** The command that runs an executable of Isthmus with probe.ts, and with the variable of the image. */
@@ -48,16 +49,21 @@ export class Holdings {
 
   /** The first call finds out where the servers are. Returns a sentence for all that has not returned. */
   async check(): Promise<string[]> {
-    for (const end = performance.now() + RETURN_MILLIS; ;) {
-      const grown = (await this.#atRest()).flatMap(([role, now]) => {
-        const first = this.byRole[role]?.[0] ?? now;
-        this.byRole[role] = [first, now];
-        return (Object.keys(now) as (keyof Holding)[])
-          .filter((of) => now[of] > first[of] + GROWTH_MAX[of])
-          .map((of) => `${role} has not returned: ${of} grew by ${now[of] - first[of]}`);
-      });
-      if (grown.length === 0 || performance.now() > end) return grown;
-    }
+    let grown = await this.#grown();
+    for (let samples = 1; samples < SAMPLES && grown.size > 0; samples++)
+      grown = new Map([...(await this.#grown())].filter(([what]) => grown.has(what)));
+    return [...grown].map(([what, growth]) => `${what} grew by ${growth}`);
+  }
+
+  async #grown(): Promise<Map<string, number>> {
+    const grown = (await this.#atRest()).flatMap(([role, now]) => {
+      const first = this.byRole[role]?.[0] ?? now;
+      this.byRole[role] = [first, now];
+      return (Object.keys(now) as (keyof Holding)[])
+        .filter((of) => now[of] > first[of] + GROWTH_MAX[of])
+        .map((of) => [`${role} has not returned: ${of}`, now[of] - first[of]] as const);
+    });
+    return new Map(grown);
   }
 
   /** Looks again if a server has changed a connection or its role meanwhile, as a busy machine can cause. */
@@ -81,7 +87,7 @@ export async function probe(server: Member): Promise<Pick<Holding, "heapBytes" |
   const from = server.log.length;
   server.process.signal("SIGWINCH");
   const probed = () => /probe: (\d+) bytes, (\d+) timers/.exec(server.log.slice(from)) ?? undefined;
-  const [, heapBytes, timers] = await until(`${server.name} has answered the probe`, probed, RETURN_MILLIS);
+  const [, heapBytes, timers] = await until(`${server.name} has answered the probe`, probed, PROBE_MILLIS);
   return { heapBytes: Number(heapBytes), timers: Number(timers) };
 }
 
