@@ -190,7 +190,7 @@ export class ClientSession extends ProtocolSession {
 
   /** Reports whether the subscription has ended. It may stay in the interest store for many more turns. */
   hasEnded(subscription: Subscription): boolean {
-    return this.closing !== null || subscription.epoch !== this.subscriptions.epoch;
+    return this.closing !== null || subscription.isUsedUp || subscription.epoch !== this.subscriptions.epoch;
   }
 
   /** Returns false for a subscription that new permissions deny, and that waits for its removal. */
@@ -202,7 +202,10 @@ export class ClientSession extends ProtocolSession {
    *  reason. */
   expire(subscription: Subscription): void {
     if (!this.subscriptions.delete(subscription)) return;
-    this.host.unsubscribed(subscription);
+    const remove = (): void => this.host.unsubscribed(subscription);
+    // One message can use up any number of subscriptions. hasEnded() keeps further messages from them.
+    if (!subscription.isUsedUp) remove();
+    else if (!this.core.cleanup.removeSoon(remove)) this.core.stale(this.account);
   }
 
   /** @hot */

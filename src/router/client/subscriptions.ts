@@ -31,6 +31,11 @@ export class Subscription {
     readonly epoch: number,
   ) {}
 
+  /** @hot Whether it has received its maximum number of messages. */
+  get isUsedUp(): boolean {
+    return this.max > 0 && this.delivered >= this.max;
+  }
+
   /** @hot Writes the sid as the client wrote it, and returns the position after it. */
   copySid(target: Uint8Array, at: number): number {
     const { sidLength, sidHigh, sidLow, longSid } = this;

@@ -121,3 +121,18 @@ test("gateways receive RS- for the interest of a client that disconnected", () =
   advertised.push(...inbound.received());
   expect(advertised.filter((line) => /^RS- \S+ s\.\d+ group-/.test(line))).toHaveLength(ROWS / 4);
 });
+
+test("subscriptions that one message uses up get no second one, and are removed in steps", () => {
+  const server = new TestServer();
+  const client = server.client();
+  const lineOf = (i: number): string => `SUB a${i % 4 === 0 ? ` group-${i}` : ""} ${i}\r\nUNSUB ${i} 1\r\n`;
+  client.sendRaw(Array.from({ length: ROWS }, (_, i) => lineOf(i)).join(""));
+  // The last sid is free again at once, although its first row is still in the store.
+  const again = [`SUB a ${ROWS - 1}`, `UNSUB ${ROWS - 1} 1`];
+  client.send("PUB a 1\r\nx", ...again, "PUB a 1\r\ny", "PUB a 1\r\nz");
+  expect(server.core.store.rows()).toBeGreaterThan(SLICE_MAX);
+  const lines = client.received();
+  expect([lines.length, ...lines.slice(-2)]).toEqual([2 * ROWS + 2, `MSG a ${ROWS - 1} 1`, "y"]);
+  finish(server);
+  expect([client.session.subscriptions.size, server.core.store.rows()]).toEqual([0, 0]);
+});
