@@ -92,6 +92,7 @@ type IsExcused = (message: Message, receiver: string) => boolean;
 /** Honest clients use no other subjects outside the list. */
 const PRIVATE = /(^|\.)secret(\.|$)|\.client-/;
 const PREFIXES = /^(_GR_\.[^.]{6}\.[^.]{6}\.|\$GR\.[^.]{4}\.)+/;
+const TAGGED_INBOX = /^_INBOX\.[^.]+\.[^.]+\.(.+)$/s;
 /** Asks a nats-server for the interest of an account. Source: leafnode.md §18. */
 export const INTEREST_REQUEST = /^\$SYS\.ACCOUNT\.(\w+)\.LEAFNODE\.CONNECT$/;
 const SERVER_RESPONSE = /^\{"server":\{.*?\},"(data|error)":/s;
@@ -104,7 +105,7 @@ export class HostileChecker {
   readonly messages = new Map<string, Message>();
   /** The first example of each kind. */
   readonly violations = new Map<ViolationKind, string>();
-  /** The replies of honest requests that a hostile peer may receive. */
+  /** The replies of the requests that a hostile peer may receive and answer. */
   readonly #openInboxes = new Set<string>();
 
   constructor(
@@ -139,6 +140,10 @@ export class HostileChecker {
     const { hasAllowList } = this.grant;
     if (line.size < 0) return this.#revealsInterest(line) ? this.fail("interest leak", text()) : undefined;
     const message = this.messageIn(line);
+    // As in nats-server, a stream import keeps the reply that the tenant has chosen, so receivers may use it.
+    const isImported = /^public\.(feed|prices)\./.test(subject) && this.#isOfTenant(message);
+    const inbox = TAGGED_INBOX.exec(replyOf(line, 2).replace(PREFIXES, ""))?.[1];
+    if (isImported && inbox !== undefined) this.#openInboxes.add(`_INBOX.${inbox}`);
     if (message?.from === HOSTILE) return;
     if (message?.account === account && hasAllowList) {
       const [ofRegion, ofName] = [count(message, HOSTILE), count(message, `name ${name}`)];
@@ -215,7 +220,8 @@ export class HostileChecker {
         this.fail("wrong account", text());
       if (!isReflected || account === TENANT_ACCOUNT) return;
     }
-    const isRenamed = replyOf(line, 2).startsWith("$JS.ACK.") && this.#isOfTenantServer(message);
+    const isRenamed =
+      replyOf(line, 2).startsWith("$JS.ACK.") && this.#isOfTenant(message, this.grant.hasServerInTenant);
     // Only a service import leads from the tenant to the workers of another account.
     const isCall =
       account === OPEN_ACCOUNT && message?.account === TENANT_ACCOUNT && line.args[1] === "work-public";
@@ -280,8 +286,8 @@ export class HostileChecker {
   }
 
   /** Extreme messages have no id. */
-  #isOfTenantServer(message: Message | undefined): boolean {
-    return this.grant.hasServerInTenant && (message === undefined || message.account === TENANT_ACCOUNT);
+  #isOfTenant(message: Message | undefined, hasSender = this.grant.hasTenant): boolean {
+    return hasSender && (message === undefined || message.account === TENANT_ACCOUNT);
   }
 
   #mayEnter(account: string, subject: string): boolean {
