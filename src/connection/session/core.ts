@@ -70,7 +70,6 @@ export interface SessionCore extends SessionBase {
   readonly cleanup: {
     inSlices(change: () => boolean): void;
     inBackground(change: () => number | null): void;
-    removeSoon(remove: () => void): boolean;
   };
   /** The ids of the accounts that exist on this server. */
   readonly ownAccounts: ReadonlySet<number>;

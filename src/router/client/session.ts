@@ -62,6 +62,8 @@ export interface ClientHost {
    *  subscription is refused because the account's interest would become too costly to match. */
   subscribed(subscription: Subscription, buf: Uint8Array, from: number, to: number, now: Millis): boolean;
   unsubscribed(subscription: Subscription): void;
+  /** Ends the subscriptions, of any clients, that one message has used up. The list may repeat them. */
+  usedUp(subscriptions: readonly Subscription[]): void;
   /** Removes all subscriptions of the client. None of them gets messages from now on. */
   unsubscribeAll(session: ClientSession): void;
   clientEnded(session: ClientSession, reason: CloseReason, now: Millis): void;
@@ -198,14 +200,10 @@ export class ClientSession extends ProtocolSession {
     return !this.out.hasUncheckedSubscriptions || isPermitted(subscription);
   }
 
-  /** Removes a subscription that has reached its maximum number of messages, or has ended for another
-   *  reason. */
+  /** Ends a subscription and removes it, unless it has ended already. */
   expire(subscription: Subscription): void {
     if (!this.subscriptions.delete(subscription)) return;
-    const remove = (): void => this.host.unsubscribed(subscription);
-    // One message can use up any number of subscriptions. hasEnded() keeps further messages from them.
-    if (!subscription.isUsedUp) remove();
-    else if (!this.core.cleanup.removeSoon(remove)) this.core.stale(this.account);
+    this.host.unsubscribed(subscription);
   }
 
   /** @hot */

@@ -20,6 +20,10 @@ interface ClientsCore extends PeerCore, Pick<ClientHost, "subscriptions"> {
   readonly pair: Pick<Pair, "admit"> | null;
 }
 
+/** If one message uses up more subscriptions, they are removed in slices, like those of a closed client.
+ *  Fewer are removed at once, so that they never wait behind the removals of another tenant. */
+const USED_UP_AT_ONCE_MAX = 100;
+
 export class Clients implements ClientHost {
   /** All client sessions, including closing ones, until they have ended. */
   readonly all = new Set<ClientSession>();
@@ -96,6 +100,16 @@ export class Clients implements ClientHost {
   unsubscribed(subscription: Subscription, isSilent = false): void {
     this.core.interest.remove(subscription.row, isSilent);
     this.core.subscriptions.remove(subscription);
+  }
+
+  usedUp(subscriptions: readonly Subscription[]): void {
+    const ended = subscriptions.filter((each) => each.session.subscriptions.delete(each));
+    if (ended.length <= USED_UP_AT_ONCE_MAX) {
+      for (const each of ended) this.unsubscribed(each);
+      return;
+    }
+    this.core.cleanup.removeSubscriptions(ended.values(), this.unsubscribed.bind(this));
+    for (const account of new Set(ended.map(({ session }) => session.account))) this.core.stale(account);
   }
 
   unsubscribeAll({ account, subscriptions }: ClientSession): void {

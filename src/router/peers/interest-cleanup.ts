@@ -17,7 +17,7 @@ const TURN_MILLIS = 2;
 /** The further time in a turn for removing as many rows as the turn has added. It is twice the time that a
  *  turn gives to input. */
 const KEEP_UP_MILLIS = 20;
-/** How many rows inBackground() and removeSoon() may change at once in one turn. */
+/** How many rows inBackground() may change at once in one turn. */
 const AT_ONCE_ROWS = 10_000;
 /** The work units for removing one row, and for visiting one entry. */
 const ROW_WORK = 20;
@@ -106,22 +106,6 @@ export class InterestCleanup {
       return ROW_WORK;
     });
     this.continueTurn();
-  }
-
-  /** Calls `remove`, which must remove one row, and returns true. If this turn has no time left for work that
-   *  is done at once, it schedules the call instead, and returns false. */
-  removeSoon(remove: () => void): boolean {
-    const isDone = this.#atOnce.run(() => {
-      remove();
-      this.#atOnce.spend(1);
-      return null;
-    });
-    if (isDone) return true;
-    this.#pending.push(() => {
-      remove();
-      return 0;
-    });
-    return false;
   }
 
   /** Schedules the removal of all subscriptions that the iterator yields; it yields undefined for empty

@@ -125,14 +125,13 @@ test("gateways receive RS- for the interest of a client that disconnected", () =
 test("subscriptions that one message uses up get no second one, and are removed in steps", () => {
   const server = new TestServer();
   const client = server.client();
-  const lineOf = (i: number): string => `SUB a${i % 4 === 0 ? ` group-${i}` : ""} ${i}\r\nUNSUB ${i} 1\r\n`;
-  client.sendRaw(Array.from({ length: ROWS }, (_, i) => lineOf(i)).join(""));
+  client.sendRaw(Array.from({ length: ROWS }, (_, i) => `SUB a.* ${i}\r\nUNSUB ${i} 1\r\n`).join(""));
   // The last sid is free again at once, although its first row is still in the store.
-  const again = [`SUB a ${ROWS - 1}`, `UNSUB ${ROWS - 1} 1`];
-  client.send("PUB a 1\r\nx", ...again, "PUB a 1\r\ny", "PUB a 1\r\nz");
-  expect(server.core.store.rows()).toBeGreaterThan(SLICE_MAX);
+  const again = [`SUB b ${ROWS - 1}`, `UNSUB ${ROWS - 1} 1`];
+  client.send("PUB a.1 1\r\nx", "PUB a.1 1\r\nx", ...again, "PUB b 1\r\ny", "PUB b 1\r\nz");
   const lines = client.received();
-  expect([lines.length, ...lines.slice(-2)]).toEqual([2 * ROWS + 2, `MSG a ${ROWS - 1} 1`, "y"]);
-  finish(server);
+  expect([lines.length, ...lines.slice(-2)]).toEqual([2 * ROWS + 2, `MSG b ${ROWS - 1} 1`, "y"]);
+  expect(server.core.store.rows()).toBeGreaterThan(SLICE_MAX);
+  expect(finish(server)).toBeLessThan(SLICE_MAX);
   expect([client.session.subscriptions.size, server.core.store.rows()]).toEqual([0, 0]);
 });

@@ -64,6 +64,8 @@ export class Deliverer {
   /** Whether each restricted client may get the current message's stored subject. A client can have any
    *  number of subscriptions, and one check can take thousands of rules. */
   readonly #storedVerdicts = new Map<SubscribeFilter, boolean>();
+  /** The subscriptions for which the current message is the last. */
+  readonly #usedUp: Subscription[] = [];
   /** These views are reused for each receiver, because a writer does not keep the view that it is given. */
   readonly #unprefixedView = newView();
   readonly #rewrittenView = newView();
@@ -127,7 +129,14 @@ export class Deliverer {
     }
     if (routes.length > 0) reached += this.toRoutes(frame, forServers, routes, from, replyPath);
     if (leafs.length > 0) reached += this.toLeafs(frame, forServers, leafs, from, now, replyPath);
-    return imports === null ? reached : reached + this.#toImporters(frame, views, imports, from, now);
+    if (imports !== null) reached += this.#toImporters(frame, views, imports, from, now);
+    if (this.#usedUp.length > 0) this.#endUsedUp();
+    return reached;
+  }
+
+  #endUsedUp(): void {
+    const subscriptions = this.#usedUp.splice(0);
+    subscriptions[0]!.session.host.usedUp(subscriptions);
   }
 
   /** @hot Reports whether this is a consumer's message whose stored subject the client may not receive. The
@@ -148,6 +157,7 @@ export class Deliverer {
   #toClient(frame: Frame, { forClients, replyPath }: MessageViews, subscription: Subscription): void {
     if (replyPath !== null) subscription.session.prefixed.remember(replyPath);
     this.#writer.toClient(frame, forClients, subscription);
+    if (subscription.isUsedUp) this.#usedUp.push(subscription);
   }
 
   #toImportingClient(
@@ -158,6 +168,7 @@ export class Deliverer {
     const { prefixed, account, core } = subscription.session;
     if (views.replyPath !== null) prefixed.remember(replyPathForImporter(views.replyPath, account, core));
     this.#writer.toClient(frame, viewForImporter(views, subject), subscription);
+    if (subscription.isUsedUp) this.#usedUp.push(subscription);
   }
 
   /** Delivers to the subscribers in accounts that import the subject, and returns how many there were. */

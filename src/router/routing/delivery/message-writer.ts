@@ -43,7 +43,6 @@ export class MessageWriter {
     if (session.answers !== null) grant(session.answers, frame, view);
     this.core.backpressure.written(session);
     subscription.delivered++;
-    if (subscription.isUsedUp) session.expire(subscription);
   }
 
   /** Writes the message to a route. `origin` is the sending leaf node's cluster, or "" for other senders. */
