@@ -52,22 +52,26 @@ export class Holdings {
     let grown = await this.#grown();
     for (let samples = 1; samples < SAMPLES && grown.size > 0; samples++)
       grown = new Map([...(await this.#grown())].filter(([what]) => grown.has(what)));
-    return [...grown].map(([what, growth]) => `${what} grew by ${growth}`);
+    return [...grown.values()];
   }
 
-  async #grown(): Promise<Map<string, number>> {
-    const grown = (await this.#atRest()).flatMap(([role, now]) => {
+  /** The keys name servers and not roles, because a failover may come between two samples. */
+  async #grown(): Promise<Map<string, string>> {
+    const grown = (await this.#atRest()).flatMap(([role, now, name]) => {
       const first = this.byRole[role]?.[0] ?? now;
       this.byRole[role] = [first, now];
       return (Object.keys(now) as (keyof Holding)[])
         .filter((of) => now[of] > first[of] + GROWTH_MAX[of])
-        .map((of) => [`${role} has not returned: ${of}`, now[of] - first[of]] as const);
+        .map(
+          (of) =>
+            [`${name} ${of}`, `${role} has not returned: ${of} grew by ${now[of] - first[of]}`] as const,
+        );
     });
     return new Map(grown);
   }
 
   /** Looks again if a server has changed a connection or its role meanwhile, as a busy machine can cause. */
-  #atRest(): Promise<(readonly [role: string, Holding])[]> {
+  #atRest(): Promise<(readonly [role: string, Holding, name: string])[]> {
     const { topology } = this;
     const look = async () => {
       await topology.whole(REST_MILLIS);
@@ -75,7 +79,7 @@ export class Holdings {
       await Bun.sleep(FORGET_MILLIS);
       const servers = [...topology.roles()].filter(([, { kind }]) => kind === "isthmus");
       const all = await Promise.all(
-        servers.map(async ([role, one]) => [role, await holdingOf(one)] as const),
+        servers.map(async ([role, one]) => [role, await holdingOf(one), one.name] as const),
       );
       return logs.every((read) => !/connection|is active/i.test(read())) && all;
     };
