@@ -105,8 +105,10 @@ export class HostileChecker {
   readonly messages = new Map<string, Message>();
   /** The first example of each kind. */
   readonly violations = new Map<ViolationKind, string>();
-  /** The replies of the requests that a hostile peer may receive and answer. */
+  /** The replies of honest requests that a hostile peer may receive. */
   readonly #openInboxes = new Set<string>();
+  /** The replies of the tenant's messages that the hostile region has received in the open account. */
+  readonly #tenantInboxes = new Set<string>();
 
   constructor(
     private readonly now: () => Millis,
@@ -141,9 +143,13 @@ export class HostileChecker {
     if (line.size < 0) return this.#revealsInterest(line) ? this.fail("interest leak", text()) : undefined;
     const message = this.messageIn(line);
     // As in nats-server, a stream import keeps the reply that the tenant has chosen, so receivers may use it.
-    const isImported = /^public\.(feed|prices)\./.test(subject) && this.#isOfTenant(message);
+    const isImported =
+      /^public\.(feed|prices)\./.test(subject) &&
+      this.grant.links(TENANT_ACCOUNT, account) &&
+      this.#isOfTenant(message);
     const inbox = TAGGED_INBOX.exec(replyOf(line, 2).replace(PREFIXES, ""))?.[1];
-    if (isImported && inbox !== undefined) this.#openInboxes.add(`_INBOX.${inbox}`);
+    if (isImported && account === OPEN_ACCOUNT && inbox !== undefined)
+      this.#tenantInboxes.add(`_INBOX.${inbox}`);
     if (message?.from === HOSTILE) return;
     if (message?.account === account && hasAllowList) {
       const [ofRegion, ofName] = [count(message, HOSTILE), count(message, `name ${name}`)];
@@ -291,7 +297,9 @@ export class HostileChecker {
   }
 
   #mayEnter(account: string, subject: string): boolean {
-    return this.#isAllowed(account, subject) || this.#openInboxes.has(subject.replace(PREFIXES, ""));
+    const bare = subject.replace(PREFIXES, "");
+    if (account === OPEN_ACCOUNT && this.#tenantInboxes.has(bare)) return true;
+    return this.#isAllowed(account, subject) || this.#openInboxes.has(bare);
   }
 
   /** RS- and A- reveal nothing: they also answer each message that a rule denies. */
