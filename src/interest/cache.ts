@@ -103,6 +103,7 @@ export class InterestCache<T> {
     meta[at + COUNTER] = this.generations.counterOf(account, hash, buf, from, to);
     meta[at + VERSION] = this.generations.ofSubject(account, meta[at + COUNTER]!);
     this.#values[slot] = value;
+    // Allocates only for a long subject.
     this.#long[slot] = to - from > INLINE_BYTES ? buf.slice(from, to) : undefined;
     if (to - from <= INLINE_BYTES)
       for (let i = from; i < to; i++) this.#subjects[slot * INLINE_BYTES + (i - from)] = buf[i]!;

@@ -123,6 +123,7 @@ export class NameTable {
     let text = this.#texts.get(id);
     if (text === undefined) {
       const start = this.#words[id * ENTRY_WORDS + START]!;
+      // Allocates only at the first call for a name.
       text = textOf(this.#names, start, start + this.#words[id * ENTRY_WORDS + LENGTH]!);
       this.#texts.set(id, text);
     }
@@ -134,6 +135,7 @@ export class NameTable {
     let bytes = this.#bytes.get(id);
     if (bytes === undefined) {
       const start = this.#words[id * ENTRY_WORDS + START]!;
+      // Allocates only at the first call for a name.
       bytes = this.#names.slice(start, start + this.#words[id * ENTRY_WORDS + LENGTH]!);
       this.#bytes.set(id, bytes);
     }
@@ -158,6 +160,7 @@ export class NameTable {
       return id;
     }
     const fresh = ++this.#last;
+    // Allocates only when the number of names has doubled.
     if (fresh === this.#addedBy.length) {
       this.#words = grown(this.#words, (fresh + 1) * ENTRY_WORDS);
       this.#addedBy = grown(this.#addedBy, fresh + 1);
@@ -188,6 +191,7 @@ export class NameTable {
     this.forgotten(id);
   }
 
+  /** @cold */
   #reset(): void {
     this.#names = new Uint8Array(NAMES_BYTES_MIN);
     this.#words = new Int32Array(WORDS_MIN);
@@ -237,6 +241,7 @@ export class NameTable {
     return true;
   }
 
+  /** @cold */
   #resize(slotCount: number): void {
     const old = this.#slots;
     const slots = new Int32Array(slotCount);
@@ -256,11 +261,13 @@ export class NameTable {
     const end = this.#namesEnd + length;
     if (end <= this.#names.length) return;
     const hasGaps = this.#namesEnd > this.#namesBytes;
+    // Allocates only when the buffer of names is full.
     if (hasGaps) this.#compact(length);
     else this.#names = grown(this.#names, end);
   }
 
-  /** Removes the gaps between names and makes room for `more` bytes, in a buffer of twice the size needed. */
+  /** @cold Removes the gaps between names and makes room for `more` bytes, in a buffer of twice the size
+   *  needed. */
   #compact(more: number): void {
     const names = new Uint8Array(Math.max(NAMES_BYTES_MIN, (this.#namesBytes + more) * 2));
     let end = 0;

@@ -4,6 +4,7 @@
 /** Returns the text before the first slash, or the whole name if it has none. */
 export function regionOf(gateway: string): string {
   const slash = gateway.indexOf("/");
+  // Allocates only for a name with a slash.
   return slash < 0 ? gateway : gateway.slice(0, slash);
 }
 

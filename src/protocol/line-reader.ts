@@ -67,6 +67,7 @@ export class LineReader extends Scanner {
     const verb = this.#verbOf(to);
     if (verb === undefined) return this.broken("verb-unknown", this.at);
     if (!this.isPlain && this.lineEnd - 1 - this.at > this.lineMax) return this.#skipLine(verb);
+    // Allocates only for a line that is not plain.
     if (!this.isPlain && this.#isAmbiguous(verb)) return this.#skipAmbiguous(verb);
     if (verb.sizes > 0) return this.#message(verb);
     const { counts } = verb;

@@ -101,6 +101,7 @@ export class ServerProbe {
 
   /** @hot Call it for each message that the server sends in the system account. */
   observe(frame: Frame, now: Millis): void {
+    // Allocates only for a subject that may be STATSZ.
     if (frame.buf[frame.subjectTo - 1] === LAST_OF_STATSZ) this.#readStatsz(frame, now);
   }
 

@@ -77,6 +77,7 @@ export class ReplyTag {
     const rest = macFrom + MAC_CHARACTERS + 1;
     if (at === start || rest >= to || to - rest > REPLY_BYTES_MAX) return null;
     if (!rangeEquals(buf, at, macFrom, this.#wordBytes) || buf[rest - 1] !== DOT) return null;
+    // Allocates only for a subject with a reply tag.
     return this.#isValid(buf, start, at, rest, to) ? joined(buf, from, at, "", rest, to) : null;
   }
 

@@ -68,7 +68,9 @@ export class RuleHits {
    *  returned object from now on: accounts without denied messages share one empty RuleHits, so the first
    *  denial creates a new object. */
   with(rule: number, messages: number): RuleHits {
+    // Allocates only for the first denial.
     const own = this.#counts === null ? new RuleHits(this.rules) : this;
+    // Allocates only for the first denial.
     own.#counts ??= this.rules.names.map(() => 0);
     own.#counts[rule]! += messages;
     own.last = this.rules.names[rule]!;
@@ -323,6 +325,7 @@ export class RemoteRules {
 
   /** Whether the rules deny the whole account named buf[from, to). Unlike out(), it caches nothing. */
   closes(buf: Uint8Array, from: number, to: number): boolean {
+    // Allocates only under a region's rules.
     return this.options?.accounts?.has(textOf(buf, from, to)) === false;
   }
 
@@ -331,6 +334,7 @@ export class RemoteRules {
     return this.out(account).opposite;
   }
 
+  /** @cold */
   #compile(options: RemoteRuleOptions, account: string): SubjectRules {
     const own = options.accounts === null ? { in: [], out: [] } : options.accounts.get(account);
     if (own === undefined) return new SubjectRules([], options.accountsName);

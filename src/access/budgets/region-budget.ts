@@ -189,7 +189,7 @@ export class RegionBudget {
     this.#replies.reverse()[0]!.clear();
   }
 
-  /** Records a refusal of this region. `what` is a plural noun, such as "messages". */
+  /** @cold Records a refusal of this region. `what` is a plural noun, such as "messages". */
   refuse(what: string, key: string, now: Millis): void {
     this.refusals.add({ region: this.region, account: "", what, key }, now);
   }

@@ -62,6 +62,7 @@ export class UnfinishedMessage {
     if (this.#state === "none") return;
     this.#stopWaiting("none");
     this.#charge.clear();
+    // Allocates only for a message that needed a reservation.
     this.budget.admitWaiting();
   }
 

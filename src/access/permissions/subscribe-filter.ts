@@ -96,6 +96,7 @@ export class SubscribeFilter {
   /** Reports whether an entry denies this literal subject to this queue group. */
   deniesGroup(buf: Uint8Array, from: number, to: number, queue: Uint8Array): boolean {
     if (this.#deny.length === 0) return false;
+    // Allocates only with permissions that deny a subject to a queue group.
     return this.#deny.some(
       (entry) => matches(entry.subject, 0, entry.subject.length, buf, from, to) && names(entry, queue),
     );

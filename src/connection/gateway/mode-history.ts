@@ -31,6 +31,7 @@ export class ModeHistory {
   /** Sets the mode, and records the change if the mode differs from the current one. */
   enter<Mode extends string>(account: number, state: ModeState<Mode>, mode: Mode, at: Millis): void {
     if (state.mode === mode) return;
+    // Allocates only when the mode changes.
     const change = { account, at, from: state.mode, mode, before: state.changed };
     state.mode = mode;
     state.changed = change;
@@ -50,7 +51,7 @@ export class ModeHistory {
   }
 }
 
-/** Returns the mode changes of an account whose first snapshot was received in one batch: the change to
+/** @cold Returns the mode changes of an account whose first snapshot was received in one batch: the change to
  *  InterestOnly, linked to the change to Transitioning before it. */
 export function changeOfSnapshot(account: number, at: Millis): ModeChange & { before: ModeChange } {
   const before = { account, at, from: "Unknown", mode: "Transitioning", before: null };
@@ -98,6 +99,7 @@ export class Transitions {
   #firstCause: TransitionCause | null = null;
   #others: Map<TransitionCause, number> | null = null;
 
+  /** @cold */
   began(cause: TransitionCause, now: Millis): void {
     this.count++;
     this.startedAt = now;

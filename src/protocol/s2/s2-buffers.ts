@@ -35,6 +35,7 @@ export class S2Buffers {
   /** Returns the buffer for a decoded block of `bytes` bytes, valid until the next call. It grows to the
    *  largest block, rounded up to a power of two. */
   output(bytes: number): WordBuffer {
+    // Allocates only for a block that is larger than all earlier ones.
     if (this.#output.bytes.length < bytes)
       this.#output = new WordBuffer(new Uint8Array(1 << (sizeOf(bytes) + SMALLEST_SHIFT)));
     return this.#output;

@@ -96,6 +96,7 @@ function tokenEnd(buf: Uint8Array, from: number, to: number): number {
   const shortEnd = Math.min(to, from + SHORT_TOKEN_BYTES);
   for (let i = from; i < shortEnd; i++) if (buf[i] === DOT) return i;
   if (shortEnd === to) return to;
+  // Allocates only for a long token.
   const dot = buf.subarray(shortEnd, to).indexOf(DOT);
   return dot === -1 ? to : shortEnd + dot;
 }

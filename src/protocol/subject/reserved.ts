@@ -205,11 +205,13 @@ export function isServersOwn(buf: Uint8Array, from: number, to: number, isForHub
  *  because Raft groups have the same names in all clusters. Source: rewrites.md §8. */
 export function isJetStreamOwn(buf: Uint8Array, from: number, to: number): boolean {
   if (buf[from] !== DOLLAR || isStreamReply(buf, from, to)) return false;
+  // Allocates only for a subject that begins with `$`.
   return JETSTREAM_OWN.some((prefix) => startsWith(buf, from, to, prefix));
 }
 
 /** Reports whether the subject is one that JetStream's clients use if they name no domain. */
 export function isDomainOwn(buf: Uint8Array, from: number, to: number): boolean {
+  // Allocates only for a subject that begins with `$`.
   return DOMAIN_OWN.some((prefix) => startsWith(buf, from, to, prefix));
 }
 

@@ -215,6 +215,7 @@ export class ClientSession extends ProtocolSession {
     counters[Count.InMessages]!++;
     counters[Count.InBytes]! += frame.size;
     if (this.#pedantic && !isPublishable(frame.buf, frame.subjectFrom, frame.subjectTo))
+      // Allocates only for a refusal.
       this.egress.text("-ERR 'Invalid Publish Subject'\r\n");
     this.core.forwarder.fromClient(this, now);
   }
@@ -239,6 +240,7 @@ export class ClientSession extends ProtocolSession {
       return false;
     }
     this.counters[Count.Refused]!++;
+    // Allocates only for a refusal.
     this.denied(...wrong);
     return true;
   }
@@ -288,9 +290,9 @@ export class ClientSession extends ProtocolSession {
     this.asyncInfo.pinged(() => ({ connect_info: true, remote_account, ...system }));
   }
 
-  /** Where no login is required, CONNECT is optional, as in nats-server. This logs the client in without
-   *  credentials, and assigns the line in the frame to that login's account. Returns false if the connection
-   *  was closed instead. */
+  /** @cold Where no login is required, CONNECT is optional, as in nats-server. This logs the client in
+   *  without credentials, and assigns the line in the frame to that login's account. Returns false if the
+   *  connection was closed instead. */
   #loginWithoutConnect(now: Millis): boolean {
     const login = this.options.authRequired ? null : this.host.login(NO_CONNECT, this);
     if (login === null || login === "waits") this.close("Authentication Failure", "Authorization Violation");
@@ -406,6 +408,7 @@ export class ClientSession extends ProtocolSession {
 
   /** Sends the +OK of verbose mode. */
   acknowledge(): void {
+    // Allocates only in verbose mode.
     if (this.#verbose) this.egress.text("+OK\r\n");
   }
 
@@ -438,6 +441,7 @@ function violationOf(
     // Allocates only for a refusal.
     return ["Publish with Reply of", textOf(buf, replyFrom, replyTo)];
   }
+  // Allocates only for a message with headers from a client with permissions.
   return from.in.isOpen || frame.headerBytes <= 0 ? null : traceViolationOf(from, frame);
 }
 
@@ -461,6 +465,7 @@ function traceViolationOf(from: ClientSession, frame: Frame): readonly [string, 
 /** Acknowledgements need permission like all messages: nats-server makes no exception for `$JS.ACK.`. */
 function mayPublish({ in: own, answers }: ClientSession, buf: Uint8Array, from: number, to: number): boolean {
   if (own.isOpen || own.allows(buf, from, to)) return true;
+  // Allocates only with allow_responses.
   return answers?.use(textOf(buf, from, to)) ?? false;
 }
 

@@ -137,6 +137,7 @@ export class GatewayInbound extends GatewaySession {
     counters[Count.InMessages]!++;
     counters[Count.InBytes]! += this.core.frame.size;
     this.core.forwarder.fromGateway(this, now);
+    // Allocates only in verbose mode.
     if (this.#handshake.isVerbose) this.egress.text("+OK\r\n");
   }
 

@@ -25,7 +25,7 @@ interface NoInterestSet {
   noInterest: ReadonlySet<string>;
 }
 
-/** Adds a subject. Returns false if the subject is too long or the budget has no room for it. */
+/** @cold Adds a subject. Returns false if the subject is too long or the budget has no room for it. */
 export function addNoInterest(state: NoInterestSet, tables: Charge, subject: string): boolean {
   if (state.noInterest.has(subject)) return true;
   if (!chargeName(tables, subject)) return false;
@@ -34,12 +34,13 @@ export function addNoInterest(state: NoInterestSet, tables: Charge, subject: str
   return true;
 }
 
+/** @cold */
 export function clearNoInterest(state: NoInterestSet, tables: Charge): void {
   for (const name of state.noInterest) tables.add(-bytesOfName(name));
   state.noInterest = NO_SUBJECTS;
 }
 
-/** Removes the subjects that new interest in buf[from, to) covers. Returns whether there were any. */
+/** @cold Removes the subjects that new interest in buf[from, to) covers. Returns whether there were any. */
 export function removeNoInterest(
   state: NoInterestSet,
   tables: Charge,

@@ -324,6 +324,7 @@ export class GatewayOutbound extends GatewaySession {
     else this.dropInvalid(false);
   }
 
+  /** @cold */
   warnOfLimit(what: string): void {
     if (this.#warned.has(what)) return;
     this.#warned.add(what);

@@ -193,6 +193,7 @@ export class RemoteInterest {
     const queue = added
       ? queues.internBytes(buf, queuesFrom, queuesTo, this.rows.quotaOf(state.account))
       : queues.find(buf, queuesFrom, queuesTo);
+    // Allocates only for a queue group that has no id.
     if (queue === 0) {
       // The limit on queue group names is per account, so other accounts are not affected.
       const { account } = state;

@@ -74,9 +74,12 @@ export class RemoteRows {
   /** Adds the interest of the line in the frame, if the region's budget has room for it. */
   add(state: OutboundAccount, queue: number): void {
     const line = this.#interestOf(state, queue);
+    // Allocates only under a region's rules.
     const parts = this.#partsOf(state.out, line);
     if (parts === null) return void this.#addRow(state, line, false);
+    // Allocates only under a region's rules.
     if (parts === WITHHELD || !state.out.allowsInterest(line.buf, line.from, line.to)) state.deniedInterest++;
+    // Allocates only under a region's rules.
     this.#addRecord(state, line, parts);
   }
 
@@ -154,6 +157,7 @@ export class RemoteRows {
 
   /** Removes the interest of the line in the frame. */
   drop(state: OutboundAccount, queue: number): void {
+    // Allocates only if a region's rules have replaced some of the account's interest.
     if (!this.dropRecord(state, queue)) this.#dropRow(state, this.#interestOf(state, queue), false);
   }
 
@@ -279,9 +283,9 @@ export class RemoteRows {
     return plainRows > 0 || this.#records.has(account);
   }
 
-  /** Removes all rows without a queue group. This is rare: it follows a second start command, or an A- or A+
-   *  after a snapshot (gateway.md §3.7). It walks through all subjects of the account, and yields after
-   *  each. */
+  /** @cold Removes all rows without a queue group. This is rare: it follows a second start command, or an A-
+   *  or A+ after a snapshot (gateway.md §3.7). It walks through all subjects of the account, and yields
+   *  after each. */
   *dropPlain(state: OutboundAccount): Generator<void, void> {
     const { store, interest } = this.core;
     using cursor = store.cursor(state.account);
@@ -370,6 +374,7 @@ export class RemoteRows {
     const { generations, seed } = this.core;
     if (mode !== "Transitioning" || !optimistic || noInterest.size > INVALIDATED_SUBJECTS_MAX)
       return generations.bump(account);
+    // Allocates only while an optimistic gateway switches its mode.
     for (const subject of noInterest) {
       const bytes = bytesOf(subject);
       const hash = hashBytes(hashStart(seed, account), bytes, 0, bytes.length);

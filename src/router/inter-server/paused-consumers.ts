@@ -51,8 +51,8 @@ export class PausedConsumers {
     if (now >= this.#closesAt) this.#discardExpiredPulls(NEVER);
   }
 
-  /** Call it for each message that is queued while the peer is unreachable. If the message is a consumer's
-   *  delivery, this withdraws all of the peer's subscriptions that match it. */
+  /** @cold Call it for each message that is queued while the peer is unreachable. If the message is a
+   *  consumer's delivery, this withdraws all of the peer's subscriptions that match it. */
   queued(account: number, { buf, replyFrom, replyTo }: Frame, subject: Subject): void {
     if (!isJetStreamAck(buf, serverReplyAt(buf, replyFrom, replyTo), replyTo)) return;
     if (this.session.core.now() < this.#closesAt) return;

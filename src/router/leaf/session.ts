@@ -216,6 +216,7 @@ export abstract class LeafSession extends CompressibleSession {
     counters[Count.InBytes]! += size;
     // A standby advertises no interest, so it drops any message that arrives.
     if (!this.ready) return;
+    // Allocates only when a link returns.
     if (this.isUnreachable) this.#restoreInterest(now);
     if (!this.rights.in.isOpen && !this.mayReceive(buf, subjectFrom, subjectTo)) return;
     // Drop the message but keep the connection: a nats-server does not check the subjects in the reply and
@@ -258,6 +259,7 @@ export abstract class LeafSession extends CompressibleSession {
     // Close the connection only if the peer is a spoke that connected to us. Only such a peer has been sent
     // its permissions, and so must obey them.
     if (this.solicited || !this.peer.isSpoke) return false;
+    // Allocates only for a violation.
     this.closeForViolation("Publish", textOf(buf, from, to));
     return false;
   }

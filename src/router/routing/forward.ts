@@ -134,6 +134,7 @@ export class Forwarder {
     const isDenied = entered === null || from.refusesNamed(entered);
     const crossing = isDenied ? Crossing.DeniedInbound : Crossing.Received;
     this.core.meter?.count(crossing, from.gateway, account, frame, 1);
+    // Allocates only for a message that is refused.
     if (!isAccepted) from.noInterestFor(account, buf, subjectFrom, frame.subjectTo);
     if (isDenied) return;
     if (this.core.clashes.dropsDelivery(entered, from)) return;
@@ -190,6 +191,7 @@ export class Forwarder {
     if (set.clash?.blocks(from.gateway) === true) return;
     views.forServers.gateway = from.gateway;
     this.deliver(frame, set, views, from, null, listed, now);
+    // Allocates only for a region's message that no client has subscribed to.
     if (set.plain.length === 0) reportIfUnwanted(frame, set, from);
   }
 
@@ -224,6 +226,7 @@ export class Forwarder {
       set.queues.length === 0 ? set.gateways : this.#resolver.gatewaysFor(frame, set, origin, listed);
     // Do not queue a request for disconnected links: it would arrive after the client has given up.
     const isDisconnected = wantsStatus(from, frame) && set.imports === null && gateways.every(isUnreachable);
+    // Allocates only while no region with interest is connected.
     if (isDisconnected && hasOnlyDisconnectedLeafs(set)) return 0;
     // If a mapping hides the queue groups, nats-server delivers to every group in this region, but to no
     // group in another region.
@@ -234,10 +237,11 @@ export class Forwarder {
       reached += this.delivery.toGateways(frame, forServers, gateways, prefixes, listed);
     }
     if (set.imports === null) return reached;
+    // Allocates only with imports or internal subscriptions.
     return reached + this.importRouter.toServices(frame, forServers.subjectFrom, set.imports, from, now);
   }
 
-  /** Delivers the message and records each target in its trace. */
+  /** @cold Delivers the message and records each target in its trace. */
   #deliverTraced(from: Sender, source: Source, frame: Frame, listed: boolean, now: Millis): void {
     const sent = this.#mapper.hasMapped(frame) ? this.core.frame : frame;
     this.#tracer.run(sent, frame, from, now, (writer) =>
@@ -256,7 +260,7 @@ export class Forwarder {
    *
    *  A response to an inbox goes only to the requester's cluster, which passes it on to other subscribers.
    *  Any other subject must still reach its subscribers from here. Otherwise a peer could divert a subject's
-   *  messages to itself, by naming that subject as the reply of a request. */
+   *  messages to itself, by naming that subject as the reply of a request. Allocates only for a response. */
   #restorePrefixAndSend(from: LocalSender, frame: Frame, now: Millis): boolean {
     const { account, hash, buf, subjectFrom, subjectTo } = frame;
     const reply = from.prefixed.find(hash, buf, subjectFrom, subjectTo, now);
@@ -285,6 +289,7 @@ export class Forwarder {
   /** Forwards a response whose subject has a routing prefix. `from` is the leaf node that sent it, if any. */
   routeByPrefix(frame: Frame, source: Source, from: LeafSession | null, now: Millis): void {
     const view = viewOf(this.#responseView, frame, frame.subjectFrom);
+    // Allocates only for a response with a routing prefix.
     this.#sendTo(frame, view, this.replyRouter.byPrefix(frame, source), from, now);
   }
 
@@ -403,6 +408,7 @@ class SubjectMapper {
   /** @hot Returns the frame itself if no mapping applies. Otherwise it returns a copy with the mapped
    *  subject, which is valid until the next call. That subject is empty if the mapping drops the message. */
   apply(frame: Frame, from: Sender): Frame {
+    // Allocates only for an account with mappings.
     return this.core.traffic.hasMappings(frame.account) ? this.#mapped(frame, from) : frame;
   }
 
@@ -441,8 +447,8 @@ function wantsStatus(from: Sender | null, { replyFrom, replyTo }: Frame): boolea
   return replyTo > replyFrom && from?.kind === Kind.Client && from.noResponders;
 }
 
-/** Sends the 503 "no responders" status to the client's own subscription to the reply. The status does not
- *  count towards the subscription's message limit. Source: client-and-auth.md §1.3. */
+/** @cold Sends the 503 "no responders" status to the client's own subscription to the reply. The status does
+ *  not count towards the subscription's message limit. Source: client-and-auth.md §1.3. */
 function sendNoResponders(resolver: Resolver, frame: Frame, from: ClientSession): void {
   const { account, buf, subjectFrom, subjectTo, replyFrom, replyTo } = frame;
   const { plain } = resolver.resolve(account, Source.Gateway, buf, replyFrom, replyTo);

@@ -346,7 +346,7 @@ export class TunnelFailover {
     return this.queue.unreachableUntil === NEVER;
   }
 
-  /** Closes the connection because there is no other way to stop the consumers. It waits until a plain
+  /** @cold Closes the connection because there is no other way to stop the consumers. It waits until a plain
    *  gateway would certainly have closed, because an earlier close could reorder messages. */
   giveUp(): void {
     const { session, relay } = this;

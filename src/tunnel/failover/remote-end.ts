@@ -131,6 +131,7 @@ export class Departures {
 
   /** @hot Call it for each message that the given server sends in the system account. */
   observe(frame: Frame, serverId: string, now: Millis): void {
+    // Allocates only for a subject that is as long as that of a shutdown event.
     if (frame.subjectTo - frame.subjectFrom === EVENT_BYTES + serverId.length)
       this.#read(frame, serverId, now);
   }

@@ -53,6 +53,7 @@ export class TunnelAccount {
 
   countDenied(rule: number, isQueueMessage: boolean, now: Millis): void {
     const name = this.rules.names[rule]!;
+    // Allocates only for the first denial.
     this.denied ??= new Map();
     this.denied.set(name, (this.denied.get(name) ?? 0) + 1);
     if (!isQueueMessage) return;
@@ -94,6 +95,7 @@ export class TunnelAccounts {
     return this.of(this.names.find(name, from, to), name, from, to);
   }
 
+  /** @cold */
   #add(known: number, buf: Uint8Array, from: number, to: number): TunnelAccount {
     const isConfigured = known !== 0 && this.rules.names(known);
     const hasRoom =

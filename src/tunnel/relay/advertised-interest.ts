@@ -258,6 +258,7 @@ export class AdvertisedInterest {
       if (isDelivery) this.#deliveries.note(account, frame);
       else if (isPullRequest(buf, subjectFrom, subjectTo)) this.#pulls.note(account, frame);
     }
+    // Allocates only while the remote server is unreachable.
     return !this.#isUnreachable || this.setUnreachable();
   }
 

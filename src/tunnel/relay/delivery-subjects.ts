@@ -40,6 +40,7 @@ export class DeliverySubjects {
     if (!this.#entries.has(key)) this.#add(key, account, buf, from, subjectTo);
   }
 
+  /** @cold */
   #add(key: number, account: TunnelAccount, buf: Uint8Array, from: number, to: number): void {
     if (this.#bytes > TABLE_BYTES_MAX) {
       this.#entries.clear();

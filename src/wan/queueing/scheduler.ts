@@ -57,6 +57,7 @@ export class Scheduler {
     if (share === flow.share) return;
     flow.share?.count(-1);
     flow.share = share;
+    // Allocates only when a flow enters a share.
     share?.add(flow);
   }
 

@@ -52,7 +52,7 @@ export class SenderFlows {
     return entry.flow;
   }
 
-  /** Returns null if there is no room. */
+  /** @cold Returns null if there is no room. */
   #add(sender: FlowSender): Entry | null {
     const { account, tables, bound } = this.backlog;
     if (this.#entries.size >= SENDERS_MAX || !bound.senderFlows.take(account.name, TABLE_BYTES.flow))
@@ -76,6 +76,7 @@ export class SenderFlows {
     const isKnown = this.#sharing.has(sender);
     this.#sharing.set(sender, number);
     if (isKnown || !sender.beganAfter(this.#leastDelivery)) return this.shared;
+    // Allocates only for a sender's first message in the shared flow.
     for (const { flow, delivery } of this.#entries.values())
       if (sender.mayContinue(flow.sender!, delivery)) this.shared.follow(flow, flow.lastNumber, number);
     this.#findLeastDelivery();
@@ -93,11 +94,13 @@ export class SenderFlows {
 
   #find(later: Flow): Entry | null {
     if (!later.sender!.beganAfter(this.#leastDelivery)) return null;
+    // Allocates only for a sender that may continue another's messages.
     for (const entry of this.#entries.values()) if (precedes(entry, later)) return entry;
     this.#findLeastDelivery();
     return null;
   }
 
+  /** @cold */
   #findLeastDelivery(): void {
     this.#leastDelivery = Number.POSITIVE_INFINITY;
     for (const { flow, delivery } of this.#entries.values())

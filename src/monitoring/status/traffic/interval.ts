@@ -149,6 +149,7 @@ export class Interval implements TrafficMeter {
     return tree.find(group, buf, Math.abs(weight));
   }
 
+  /** @cold */
   #add(gateway: string, links: Map<string, LinkCounts>): LinkCounts {
     const direction = links === this.#outbound ? "outbound" : "inbound";
     const made = new LinkCounts(regionOf(gateway), direction, this.seed, links === this.#direct);

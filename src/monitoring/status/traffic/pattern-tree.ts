@@ -213,6 +213,7 @@ export class PatternTree {
     return this.#isHeavy;
   }
 
+  /** @cold */
   #add(key: number, parent: Node, buf: Uint8Array, from: number, to: number): Node {
     const { tokens } = this;
     this.#subject ??= latin1TextOf(buf, tokens.from, tokens.to);

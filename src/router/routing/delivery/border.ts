@@ -39,6 +39,7 @@ export class Border {
   enter(frame: Frame, from: GatewayInbound, now: Millis): Frame | null {
     const { buf, account, replyFrom, replyTo } = frame;
     const rules = from.accounts.state(account).in;
+    // Allocates only under an allow list.
     if (rules.hasAllowList && this.#isMisread(frame)) {
       from.dropInvalid(true, "nats-server before 2.10.28 and 2.11.2 misreads its @, so upgrade that server");
       return null;
@@ -52,6 +53,7 @@ export class Border {
     const keepsPrefix =
       this.router.isWayBack(frame, from) && from.memory.budget.takeReply(buf, own, replyTo, now);
     const start = keepsPrefix ? replyFrom : own;
+    // Allocates only under an allow list, or to remove a routing prefix.
     return rules.tag === null && start === replyFrom ? frame : this.#change(frame, from, rules, start);
   }
 

@@ -129,11 +129,13 @@ export class Deliverer {
     }
     if (routes.length > 0) reached += this.toRoutes(frame, forServers, routes, from, replyPath);
     if (leafs.length > 0) reached += this.toLeafs(frame, forServers, leafs, from, now, replyPath);
+    // Allocates only with stream imports.
     if (imports !== null) reached += this.#toImporters(frame, views, imports, from, now);
     if (this.#usedUp.length > 0) this.#endUsedUp();
     return reached;
   }
 
+  /** @cold */
   #endUsedUp(): void {
     const subscriptions = this.#usedUp.splice(0);
     subscriptions[0]!.session.host.usedUp(subscriptions);
@@ -155,6 +157,7 @@ export class Deliverer {
 
   /** @hot */
   #toClient(frame: Frame, { forClients, replyPath }: MessageViews, subscription: Subscription): void {
+    // Allocates only for a request with a routing prefix.
     if (replyPath !== null) subscription.session.prefixed.remember(replyPath);
     this.#writer.toClient(frame, forClients, subscription);
     if (subscription.isUsedUp) this.#usedUp.push(subscription);
@@ -216,6 +219,7 @@ export class Deliverer {
       const member = other === null ? members[at]! : other.subscription;
       if (member.session === except || member.session.egress.full) continue;
       if (this.#isStoredSubjectDenied(views, member)) continue;
+      // Allocates only with stream imports.
       if (other === null) this.#toClient(frame, views, member);
       else this.#toImportingClient(frame, views, other);
       return true;
@@ -237,6 +241,7 @@ export class Deliverer {
     const sum = weightOf(members, from, mayBeFull);
     if (sum === 0) return false;
     let left = -1;
+    // Allocates only for a queue group with members on other servers.
     for (const member of members) {
       if (!takes(member, from, mayBeFull)) continue;
       // Draw no random number if only one member can take the message. The fast path shares the random
@@ -424,6 +429,7 @@ function isEcho(frame: Frame, view: MessageView, session: LeafSession, now: Mill
 /** The sum of the weights of the members that can take the message. */
 function weightOf(members: readonly ServerMember[], from: Origin | null, mayBeFull = false): number {
   let sum = 0;
+  // Allocates only for a queue group with members on other servers.
   for (const member of members) if (takes(member, from, mayBeFull)) sum += member.weight;
   return sum;
 }

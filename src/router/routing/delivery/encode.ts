@@ -93,6 +93,7 @@ export function writeOrigin(
   queuesBytes: number,
 ): void {
   const { egress, peer } = session;
+  // Allocates only for a leaf node's message on a route.
   const head = bytesOf(`LMSG ${origin} `);
   const strip = frame.headerBytes > 0 && !peer.headers;
   const names = view.subjectTo - view.subjectFrom + (view.replyTo - view.replyFrom) + queuesBytes;

@@ -93,6 +93,7 @@ export function stripReply(
   }
   if (prefixBytes === 0) return;
   const hash = expectResponse(core, account, buf, view.replyFrom, view.replyTo);
+  // Allocates only for a request with a routing prefix.
   views.replyPath = { account, buf, from: replyFrom, to: view.replyTo, prefixBytes, hash, leaf, now };
 }
 
@@ -140,6 +141,7 @@ export function viewAs(view: MessageView, subject: Uint8Array): MessageView {
 /** @hot Converts a view of `frame` to a view of `copy`, which rewrite() has given the same subject and reply.
  *  It allocates only if they are different frames. */
 export function viewIn(copy: Frame, frame: Frame, view: MessageView): MessageView {
+  // Allocates only for a message whose headers were rewritten.
   return copy === frame ? view : shifted(copy, frame, view);
 }
 

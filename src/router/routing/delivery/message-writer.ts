@@ -40,6 +40,7 @@ export class MessageWriter {
     writeClient(frame, view, subscription);
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(session.headers, frame);
+    // Allocates only with allow_responses.
     if (session.answers !== null) grant(session.answers, frame, view);
     this.core.backpressure.written(session);
     subscription.delivered++;
@@ -76,6 +77,7 @@ export class MessageWriter {
     writeLeaf(frame, view, target);
     counters[Count.OutMessages]!++;
     counters[Count.OutBytes]! += bytesFor(peer.headers, frame);
+    // Allocates only with allow_responses.
     if (session.rights.answers !== null) grant(session.rights.answers, frame, view);
     this.core.backpressure.written(session);
   }

@@ -52,6 +52,7 @@ export class TrustedHeaders {
     if (frame !== this.#of || headers.readCount !== this.#readCount) {
       this.#of = frame;
       this.#readCount = headers.readCount;
+      // Allocates only for a message that mentions a trusted header.
       this.#result = frame.headerBytes > UNTRUSTED_HEADER_BYTES_MAX ? null : this.#check(frame, to.core);
     }
     if (this.#result === null) to.counters[Count.Refused]!++;

@@ -134,8 +134,8 @@ export class CacheTable {
     return true;
   }
 
-  /** Returns the address of the plan for messages of this scope that name the queue groups in `use.list`.
-   *  Creates the plan if needed. Returns 0 if the fast path cannot serve these messages. */
+  /** @cold Returns the address of the plan for messages of this scope that name the queue groups in
+   *  `use.list`. Creates the plan if needed. Returns 0 if the fast path cannot serve these messages. */
   planFor(scope: number, set: TargetSet, use: PlanUse): number {
     const { buf, queuesFrom, queuesTo } = use.list;
     const isShared = set.isShared && use.mapped === null;
@@ -260,7 +260,7 @@ export class CacheTable {
     return true;
   }
 
-  /** Removes all entries and plans, after flushing their counters. */
+  /** @cold Removes all entries and plans, after flushing their counters. */
   clear(): void {
     for (const [account, plans] of this.#plans) this.#release(account, plans);
     this.#shared = new WeakMap();

@@ -127,6 +127,7 @@ export class FastPath {
   fromRoute(from: RouteSession, account: number, window: LineReader, now: Millis): number {
     if (!this.core.hasAccount(account)) return 0;
     const { originKey, share } = from;
+    // Allocates only for messages that a leaf node sent to another server.
     if (originKey !== "" && this.#maySkipLeaf(account, originKey)) return 0;
     this.#writePrefix(typeof share.slot === "string" ? DEDICATED_ROUTES : account, originKey);
     const headers = originKey === "" ? SOME_HEADERS : ALL_SIZES;
@@ -170,7 +171,9 @@ export class FastPath {
     if (!maySend(from, account, buf, subjectFrom, subjectTo)) return false;
     if (!maySend(from, account, received.buf, received.subjectFrom, received.subjectTo)) return false;
     if (!mayTake(set, from, hash, buf, subjectFrom, subjectTo, this.core.now())) return false;
+    // Allocates only for a mapped subject.
     const mapped = frame === received ? null : buf.subarray(subjectFrom, subjectTo);
+    // Allocates only for a subject without an entry.
     const plan = table.planFor(scope, set, { from, account, list: received, mapped });
     const counter = this.generations.counterOf(account, hash, buf, subjectFrom, subjectTo);
     return plan !== 0 && table.insert(slot, scope, account, counter, KEY, keyBytes, plan);
@@ -325,6 +328,7 @@ export class FastPath {
     const known = this.#senderScopes.get(owner);
     if (known !== undefined && known.filter === filter && known.account === account) return known.scope;
     const scope = this.#nextScope++;
+    // Allocates only for a sender's first message.
     this.#senderScopes.set(owner, { filter, account, scope });
     return scope;
   }
@@ -339,6 +343,7 @@ export class FastPath {
     this.#prefixBytes = 0;
     bytes.fill(0, layout.PREFIX, layout.PREFIX + layout.PREFIX_BYTES);
     this.#appendToPrefix(whose === LEAFS || origin !== "" ? LMSG : RMSG);
+    // Allocates only when the origin changes.
     if (origin !== "") this.#appendToPrefix(bytesOf(origin));
     if (whose !== LEAFS && whose !== DEDICATED_ROUTES) this.#appendToPrefix(this.core.accounts.bytes(whose));
   }

@@ -42,6 +42,7 @@ export class ImportTable {
   /** Returns the mapping that applies to this literal subject, if there is one. */
   mappingOf(account: number, buf: Uint8Array, from: number, to: number): Mapping | undefined {
     if (this.#mappings.size === 0) return undefined;
+    // Allocates only for an account with mappings.
     return this.#mappings.get(account)?.find((mapping) => mapping.takes(buf, from, to));
   }
 

@@ -31,6 +31,7 @@ export class LeafRequestInfo {
   received(frame: Frame, from: LeafSession): Frame {
     if (!hasReplyAndHeaders(frame) || from.isSidecarLink || from.core.isSystem(from.account)) return frame;
     const view = viewOf(this.#view, frame, frame.subjectFrom);
+    // Allocates only for a request with headers.
     return this.#withAccount(frame, view, from, ownAccount);
   }
 
@@ -38,6 +39,7 @@ export class LeafRequestInfo {
    *  subject and reply of `view`. */
   sent(frame: Frame, view: MessageView, to: LeafSession): Frame {
     if (to.host.hubAccounts.size === 0 || !to.solicited || !hasReplyAndHeaders(frame)) return frame;
+    // Allocates only for a request with headers.
     return this.#withAccount(frame, view, to, accountAtHub);
   }
 

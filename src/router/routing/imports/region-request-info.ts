@@ -21,6 +21,7 @@ export class RegionRequestInfo {
    *  `view`, which is valid until the next call. It allocates only for headers under an allow list. */
   sent(frame: Frame, view: MessageView, { state, session }: GatewayTarget): Frame {
     if (frame.headerBytes <= 0 || state.out.tag === null) return frame;
+    // Allocates only for headers under an allow list.
     return this.#withoutAlternates(frame, view, session.core.seed);
   }
 

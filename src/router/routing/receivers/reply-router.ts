@@ -92,7 +92,9 @@ export class ReplyRouter {
   guarded(path: ReplyPath): ReplyPath {
     const { account, buf, from, to, prefixBytes, leaf } = path;
     if (leaf !== 0 || inboxPrefixBytes(buf, from + prefixBytes, to) > 0) return path;
+    // Allocates only for a request whose reply is not an inbox.
     const isTrusted = this.#regionOf(account, buf, from, to)?.session.rules.isRestricted === false;
+    // Allocates only for a request whose reply is not an inbox.
     return isTrusted ? path : { ...path, isGuarded: true };
   }
 
@@ -157,6 +159,7 @@ export class ReplyRouter {
   #prefixesOf(session: GatewayInbound | GatewayOutbound): ReplyPrefixes {
     let prefixes = this.#regionPrefixes.get(session);
     if (prefixes === undefined) {
+      // Allocates only for a connection's first request.
       prefixes = prefixesOf(session.gateway, session.serverId);
       this.#regionPrefixes.set(session, prefixes);
     }

@@ -120,7 +120,8 @@ export class Resolver {
 
   /** Returns the regions that get the frame's message, which are normally the set's gateways. A further
    *  region may be needed for a queue group whose only local members are the sender or its leaf node cluster,
-   *  because these must be skipped. With `listed`, the message is only for the groups that its line names. */
+   *  because these must be skipped. With `listed`, the message is only for the groups that its line names.
+   *  Allocates only for a leaf node, or a client without echo. */
   gatewaysFor(frame: Frame, set: TargetSet, from: Origin | null, listed: boolean): readonly GatewayTarget[] {
     const { queues, gateways, imports } = set;
     if (from === null || from.kind === Kind.Route || from.echo === true) return gateways;
@@ -158,7 +159,8 @@ export class Resolver {
     return imports.withoutStreams;
   }
 
-  /** Builds the target set from the matched interest, ignoring the kinds of subscribers in `omitted`. */
+  /** @cold Builds the target set from the matched interest, ignoring the kinds of subscribers in
+   *  `omitted`. */
   #compile(
     account: number,
     source: Source,

@@ -65,8 +65,8 @@ export class SharedSets {
     return undefined;
   }
 
-  /** Stores a new set, if other subjects can share it. Call it right after find() has returned nothing for
-   *  the subject, because it uses the signature that find() computed. */
+  /** @cold Stores a new set, if other subjects can share it. Call it right after find() has returned nothing
+   *  for the subject, because it uses the signature that find() computed. */
   put(account: number, set: TargetSet): void {
     if (this.#length === 0) return;
     assert(this.#signature[0] === account, "a set is shared only within its own account");

@@ -74,6 +74,7 @@ export class NameClashes implements Clashes {
     if (this.#count === 0 || to === start) return undefined;
     const from = afterPrefixes(buf, start, to);
     const at = ackSubjectAt(buf, from, to);
+    // Allocates only while a name clashes.
     const name = jetStreamNameOf(buf, from, at < 0 ? to : at);
     return name === null ? undefined : this.#find(account, name);
   }
