@@ -1,41 +1,45 @@
 // Functions marked `@hot` run for each message, and must not allocate.
 
 import { expect, test } from "bun:test";
-import { hotFunctions } from "./hot.ts";
-import { codeOf, sourcesOf } from "./sources.ts";
+import { join } from "node:path";
+import { scratchFolder } from "../runner/group.ts";
+import { checkHot } from "./hot.ts";
+import { ROOT, sourcesOf } from "./sources.ts";
 
-const marked = sourcesOf("src").flatMap(hotFunctions);
+test("nothing that a @hot function runs allocates, unless it is @cold or its comment says when", async () => {
+  const sources = sourcesOf("src").filter(({ text }) => text.includes("@hot"));
+  const { marked, allocations } = await checkHot(sources.map(({ path }) => join(ROOT, path)));
+  expect(marked).toBe(sources.flatMap(({ text }) => text.match(/@hot\b/g)).length);
+  expect(allocations).toEqual([]);
+}, 60_000);
 
-test("each @hot mark stands before a function", () => {
-  expect(marked.length).toBeGreaterThan(80);
-  expect(marked.filter(({ allocations }) => allocations === null).map(({ at }) => at)).toEqual([]);
-});
-
-test("no @hot function allocates, except below a comment `// Allocates only …` that says when", () => {
-  expect(marked.flatMap(({ allocations }) => allocations ?? [])).toEqual([]);
-});
-
-function allocationsOf(body: string): readonly string[] | null {
-  const text = `/** @hot */\nfunction f(\n  { a }: A,\n): void {\n  ${body}\n}\nconst cold = [];\n`;
-  return hotFunctions({ path: "f", text, code: codeOf(text) })[0]!.allocations;
+/** A comment behind a statement names the allocation that the check must find there. */
+const SAMPLE = `/** @hot */
+function hot(use: (...values: unknown[]) => void, buf: Uint8Array, text: string) {
+  use(new Date()); // object
+  use({ text }); // object
+  use([text]); // array
+  use(() => text); // closure
+  use(...buf); // spread
+  for (const byte of buf) use(byte); // iterator
+  use(\`$\{text}.\`); // string
+  use(text + "."); // string
+  use(buf.subarray(1)); // copy
+  use(Uint8Array.of(1)); // copy
+  // Allocates only in this statement.
+  use([text]);
+  const { length } = buf;
+  use(other.called(), rare(), "new [x]", buf[length]);
 }
+const other = { called() { return []; } }; // array
+/** @cold */
+function rare() { return []; }`;
 
-test.each([
-  ["object", "use(new Thing());"],
-  ["object", "return { from, to };"],
-  ["array", "const pair = a ? b : [from, to];"],
-  ["closure", "list.some((one) => one === a);"],
-  ["spread", "use(...list);"],
-  ["iterator", "for (const one of list) use(one);"],
-  ["string", `use(\`$\{a} b\`);`],
-  ["string", 'use(a + "b");'],
-  ["copy", "use(buf.subarray(from, to));"],
-  ["built-in", "use(Uint8Array.of(1));"],
-])("the check finds: %s in %s", (what, body) => {
-  expect(allocationsOf(body)).toEqual([`f:5 ${what}`]);
-});
-
-test("patterns, indexes, blocks and constant texts are no allocations, and an exception covers one line", () => {
-  expect(allocationsOf('const { b } = a[0]![1]; if (b) { use("new [x]"); }')).toEqual([]);
-  expect(allocationsOf("// Allocates only at first.\n  a ??= [];\n  b = [];")).toEqual(["f:7 array"]);
-});
+test("the check finds each kind of allocation, also behind a call, and nothing else", async () => {
+  await using folder = scratchFolder("isthmus-hot-");
+  const file = join(folder.path, "sample.ts");
+  await Bun.write(file, SAMPLE);
+  const found = (await checkHot([file])).allocations.map((each) => /:(\d+ \w+)/.exec(each)![1]);
+  const marks = SAMPLE.split("\n").map((line, i) => `${i + 1} ${line.split("; // ")[1] ?? ""}`);
+  expect(found).toEqual(marks.filter((mark) => !mark.endsWith(" ")));
+}, 60_000);

@@ -1,61 +1,86 @@
-// Finds what allocates in functions marked `@hot`, by their text. Whether the JIT removes an allocation
-// depends on how far it has compiled the function, so measuring would give another answer in each run.
+// Finds what allocates in the functions marked `@hot` and in all that they call. It reads the source, because
+// whether the JIT removes an allocation depends on how far it has compiled the function, so measuring would
+// give another answer in each run. A call through an interface or a callback cannot be followed, so its
+// target needs a mark of its own.
 
-import type { Source } from "./sources.ts";
+import { relative } from "node:path";
+import * as ast from "typescript/ast";
+import { API, type Project } from "typescript/async";
+import { ROOT } from "./sources.ts";
 
-/** Methods of strings, arrays and typed arrays that return a new object. */
-const CREATING_METHODS = [
-  "slice|subarray|concat|split|splice|substring|join|repeat|replace|replaceAll|trim|padStart|padEnd",
-  "map|flatMap|filter|toSorted|toReversed|toString|toFixed|toLowerCase|toUpperCase|keys|values|entries",
-].join("|");
+/** The built-in functions and methods that return a new object or string. */
+const CREATING = new RegExp(
+  String.raw`^(?:String|(?:\w*Array|Buffer|Object|JSON|String)\.\w+)$|\.(?:${[
+    "slice|subarray|concat|split|splice|substring|join|repeat|replace|replaceAll|trim|padStart|padEnd|decode",
+    "map|flatMap|filter|with|toSorted|toReversed|toString|toFixed|toLowerCase|toUpperCase|keys|values|entries",
+    "encode|exec|match|matchAll|bind|latin1Slice|utf8Slice",
+  ].join("|")})$`,
+);
 
-/** What precedes an expression. A bracket behind anything else is an index, a block or a pattern. */
-const BEFORE_VALUE = String.raw`(?:[=(,?|&]|\s:|\breturn)\s*`;
-
-const ALLOCATIONS: Readonly<Record<string, RegExp>> = {
-  object: new RegExp(String.raw`\bnew\b|${BEFORE_VALUE}\{`, "g"),
-  array: new RegExp(String.raw`${BEFORE_VALUE}\[`, "g"),
-  closure: /=>|\bfunction\b/g,
-  spread: /\.\.\./g,
-  iterator: /\bfor \((?:const|let) [^;]*? (?:of|in) /g,
-  string: /\$\{|" \+|\+=? "|\b(?:String|textOf)\(/g,
-  copy: new RegExp(String.raw`\.(?:${CREATING_METHODS})\(|\b(?:bytesOf|grown|newViews?|viewAs)\(`, "g"),
-  "built-in": /\b(?:\w*Array|Buffer|Object|JSON)\.\w+\(/g,
+const ALLOCATIONS: Readonly<Record<string, (node: ast.Node) => boolean>> = {
+  object: (node) => ast.isNewExpression(node) || ast.isObjectLiteralExpression(node),
+  array: ast.isArrayLiteralExpression,
+  closure: (node) => ast.isArrowFunction(node) || ast.isFunctionExpression(node),
+  spread: ast.isSpreadElement,
+  iterator: (node) => ast.isForOfStatement(node) || ast.isForInStatement(node),
+  string: (node) =>
+    ast.isTemplateExpression(node) ||
+    (ast.isBinaryExpression(node) &&
+      node.operatorToken.getText().startsWith("+") &&
+      [node.left, node.right].some(ast.isStringLiteral)),
 };
 
-/** A comment with which a line may allocate. It says when. */
-const EXCEPTION = /^\s*\/\/ Allocates (?:only|once) \S/;
+/** The next statement or function may allocate if its comment says when, or that it serves rare events. */
+const EXCEPTION = /@cold\b|\bAllocates only \S/;
 
-export interface HotFunction {
-  /** `path:line` of the mark. */
-  readonly at: string;
-  /** `path:line what` for each allocation; null if no function with a body follows the mark. */
-  readonly allocations: readonly string[] | null;
+const commentOf = (node: ast.Node): string => node.getSourceFile().text.slice(node.pos, node.getStart());
+const bodyOf = (node: ast.Node): ast.Node | undefined => (node as { body?: ast.Node }).body;
+
+function placeOf(node: ast.Node): string {
+  const { fileName, text } = node.getSourceFile();
+  return `${relative(ROOT, fileName)}:${text.slice(0, node.getStart()).split("\n").length}`;
 }
 
-/** Looks at the bodies of the marked functions. What they call needs a mark of its own. */
-export function hotFunctions({ path, text, code }: Pick<Source, "path" | "text" | "code">): HotFunction[] {
-  const lines = text.split("\n");
-  const lineOf = (index: number): number => text.slice(0, index).split("\n").length;
-  return [...text.matchAll(/@hot\b/g)].map(({ index }) => {
-    const at = `${path}:${lineOf(index)}`;
-    const body = bodyAfter(code, index);
-    if (body === null) return { at, allocations: null };
-    const allocations = Object.entries(ALLOCATIONS).flatMap(([what, pattern]) =>
-      [...code.slice(body.from, body.to).matchAll(pattern)]
-        .map((found) => lineOf(body.from + found.index))
-        .filter((line) => !EXCEPTION.test(lines[line - 2]!))
-        .map((line) => `${path}:${line} ${what}`),
-    );
-    return { at, allocations };
-  });
+function* nodesOf(node: ast.Node, skips: (node: ast.Node) => boolean): Generator<ast.Node> {
+  if (skips(node)) return;
+  yield node;
+  const children: ast.Node[] = [];
+  node.forEachChild((child) => void children.push(child));
+  for (const child of children) yield* nodesOf(child, skips);
 }
 
-/** In the formatter's layout, the head of a function ends with the first brace at the end of a line of its
- *  own indent, and the body with the next brace of that indent. */
-function bodyAfter(code: string, mark: number): { from: number; to: number } | null {
-  const head = /^\s*\n( *)(?=\S.*\()(?:.*[^;{\n]\n(?:\1 .*\n)*\1\))?.* \{\n/.exec(code.slice(mark));
-  if (head === null) return null;
-  const from = mark + head[0].length;
-  return { from, to: code.indexOf(`\n${head[1]}}`, from) };
+/** Counts the marked functions of the files, whose paths are absolute. Each allocation has the form
+ *  `path:line what`, followed by the calls that lead to it. */
+export async function checkHot(files: readonly string[]): Promise<{ marked: number; allocations: string[] }> {
+  const api = new API({ cwd: ROOT });
+  try {
+    const program = await api.createProgram(files, { types: ["bun-types"] });
+    const marked: ast.Node[] = [];
+    for (const file of files)
+      for (const node of nodesOf((await program.getSourceFile(file))!, () => false))
+        if (bodyOf(node) !== undefined && /@hot\b/.test(commentOf(node))) marked.push(node);
+    return {
+      marked: marked.length,
+      allocations: await Array.fromAsync(follow(program.getProject(), marked)),
+    };
+  } finally {
+    await api.close();
+  }
+}
+
+async function* follow({ checker }: Project, marked: readonly ast.Node[]): AsyncGenerator<string> {
+  const isExempt = (node: ast.Node) => ast.isThrowStatement(node) || EXCEPTION.test(commentOf(node));
+  // The loop also visits the functions that it adds to the map.
+  const callers = new Map(marked.map((node) => [node, ""]));
+  for (const [caller, path] of callers)
+    for (const node of nodesOf(bodyOf(caller)!, isExempt)) {
+      const what = Object.keys(ALLOCATIONS).find((name) => ALLOCATIONS[name]!(node));
+      if (what !== undefined) yield `${placeOf(node)} ${what}${path}`;
+      if (!ast.isCallExpression(node)) continue;
+      const callee = await (await checker.getResolvedSignature(node)).declaration?.resolve();
+      if (callee === undefined || callee.getSourceFile().isDeclarationFile) {
+        if (CREATING.test(node.expression.getText())) yield `${placeOf(node)} copy${path}`;
+      } else if (bodyOf(callee) !== undefined && !isExempt(callee) && !callers.has(callee))
+        callers.set(callee, `, from ${placeOf(node)}${path}`);
+    }
 }
