@@ -47,16 +47,23 @@ async function search(copy: string, mutation: Mutation, seconds: number): Promis
   return (await bun(copy, args, seconds * 2_000)).output.trim();
 }
 
-/** The seed must pass without the mutation, or its failure would prove nothing. */
+/** The seed must pass without the mutation, or its failure would prove nothing. If it does not, the search
+ *  reports it and goes on with the next seed. */
 async function searchHostile(copy: string, mutation: Mutation): Promise<string> {
   await mutate(copy, mutation);
   const run = (cwd: string, ...args: string[]) =>
     bun(cwd, ["test/simulation/region/main.ts", "hostile", "--bail", ...args]);
-  const { output } = await run(copy, "--minutes", `${HOSTILE_MINUTES}`);
-  const [, seed, seconds, violation] = /^seed (\d+) fails after (\d+) s.*\n *(.*)/m.exec(output) ?? [];
-  if (seed === undefined) return `missed:\n${output}`;
-  if (!(await run(REPO_ROOT, "1", seed)).success) return `seed ${seed} also fails without it: ${violation}`;
-  return `found by seed ${seed} after ${seconds} s: ${violation}`;
+  for (let minutes = HOSTILE_MINUTES, range: string[] = []; minutes > 0;) {
+    const { output } = await run(copy, "--minutes", `${minutes}`, ...range);
+    const [, seed, seconds, violation] = /^seed (\d+) fails after (\d+) s.*\n *(.*)/m.exec(output) ?? [];
+    if (seed === undefined) return `missed:\n${output}`;
+    minutes -= Number(seconds) / 60;
+    const after = `after ${(60 * (HOSTILE_MINUTES - minutes)).toFixed()} s`;
+    if ((await run(REPO_ROOT, "1", seed)).success) return `found by seed ${seed} ${after}: ${violation}`;
+    console.log(`seed ${seed} also fails without the mutation: ${violation}`);
+    range = [`${2 ** 30}`, `${Number(seed) + 1}`];
+  }
+  return "missed";
 }
 
 /** The tests must pass without the mutation, or their failure would prove nothing. */
