@@ -271,6 +271,27 @@ test("messages pass soon after a long outage, even if only the peer's direction 
   expectAllArrived(world);
 });
 
+// At 100 kB/s, a gateway without TLS closes after 24 s: 4 s fill its send buffer, and two deadlines follow.
+test.each([
+  [20_000, true, false],
+  [28_000, false, false],
+  [28_000, true, true],
+])(
+  "after an outage of %d ms, a plain socket that is stuck (%p) is replaced: %p",
+  (millis, isStuck, moves) => {
+    const world = new Failing({ tunnels: "none", servers: 1 }).connect();
+    const sample = { rttMillis: 20, shortestRttMillis: 20, bytesPerSecond: 0, retransmitted: 0 };
+    world.session.progress.tcp = { ...sample, isStuck: true, sendBufferBytes: 400_000 };
+    world.cause("black hole", millis);
+    for (const { acceptor } of world.wan[0]!.connections) acceptor.pause();
+    world.publish(millis - 1_000);
+    world.session.progress.tcp = { ...world.session.progress.tcp, isStuck };
+    world.publish(4_000);
+    expect([world.arrived.at(-1)! > millis / 10, world.dialer.isClosed]).toEqual([moves, false]);
+    expect(world.arrived).toEqual(world.arrived.toSorted((a, b) => a - b));
+  },
+);
+
 test("a socket that has fully recovered from a long outage is kept", () => {
   const world = new Failing({ servers: 1, delayMillis: 200 }).connect();
   using continueLink = spyOn(DialedSession.prototype, "continueLink");

@@ -110,6 +110,7 @@ export class TunnelFailover {
   on(event: FailoverEvent, now: Millis, cause = CAUSES[event] ?? ""): void {
     if (event === "Disconnected" || event === "Ended" || this.#hasPeerClosed)
       this.#plainGateway.disconnected(now);
+    if (event === "Recovered" && this.needsNewSocket(now)) return;
     if (event === "Recovered") this.#mayBeStalled = false;
     if (event === "Silent" && this.state === "Draining" && !this.mayLeavePeer(now)) return;
     const next = FAILOVER[this.state][event];
@@ -221,6 +222,14 @@ export class TunnelFailover {
    *  closed the connection. */
   mayLeavePeer(now: Millis): boolean {
     return now >= this.#plainGateway.closesAt;
+  }
+
+  /** Whether a plain socket is stuck, a plain gateway would have closed it by now, and the connection can
+   *  fail over. After a long outage, TCP may wait as long again before it retransmits. */
+  needsNewSocket(now: Millis): boolean {
+    const { resumable, progress } = this.session;
+    if (!this.isSuspect || resumable !== null || progress.tcp?.isStuck !== true) return false;
+    return this.mayLeavePeer(now) && this.#obstacle(now) === null;
   }
 
   /** Whether another server of the region has answered while the peer is silent. */

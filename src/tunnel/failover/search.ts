@@ -194,9 +194,13 @@ export class PeerSearch {
   }
 
   /** Resumes the link on the new socket. Without a resumable link, the answer only proves that the peer is
-   *  alive. */
+   *  alive, unless the old socket must be replaced. */
   #peerAnswered(next: GreetedSession, now: Millis): void {
-    const { session } = this;
+    const { session, failover } = this;
+    if (failover.needsNewSocket(now)) {
+      this.#keep(next, now);
+      return failover.on("Unreachable", now, "the old socket is stuck, but a new one works");
+    }
     if (session.resumeLine === null) {
       next.reset("Client Closed");
       return session.provenAlive(now);
@@ -241,8 +245,7 @@ export class PeerSearch {
   /** Keeps another peer as the candidate. If the current peer stays silent while others keep answering, it is
    *  declared unreachable. */
   #found(session: GreetedSession, dialMillis: Millis, now: Millis): void {
-    this.#candidate?.session.reset("Client Closed");
-    this.#candidate = { session, at: now };
+    this.#keep(session, now);
     if (!this.failover.isRedialingPeer) return this.failover.on("Found", now);
     const timeoutMillis = GRACE_MILLIS + dialMillis;
     const earlier = this.#answers;
@@ -250,6 +253,11 @@ export class PeerSearch {
     this.#answers = { firstAt: isSeries ? earlier.firstAt : now, lastAt: now };
     if (!isSeries) this.#dialPeer(now);
     else if (now - earlier.firstAt >= timeoutMillis) this.#peerIsUnreachable(session, now);
+  }
+
+  #keep(session: GreetedSession, now: Millis): void {
+    this.#candidate?.session.reset("Client Closed");
+    this.#candidate = { session, at: now };
   }
 
   #peerIsUnreachable(candidate: GreetedSession, now: Millis): void {
