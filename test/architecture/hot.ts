@@ -12,8 +12,8 @@ import { ROOT } from "./sources.ts";
 const CREATING = new RegExp(
   String.raw`^(?:String|(?:\w*Array|Buffer|Object|JSON|String)\.\w+)$|\.(?:${[
     "slice|subarray|concat|split|splice|substring|join|repeat|replace|replaceAll|trim|padStart|padEnd|decode",
-    "map|flatMap|filter|with|toSorted|toReversed|toString|toFixed|toLowerCase|toUpperCase|keys|values|entries",
-    "encode|exec|match|matchAll|bind|latin1Slice|utf8Slice",
+    "map|flatMap|filter|with|toSorted|toReversed|toString|toFixed|toLowerCase|toUpperCase|keys|values",
+    "entries|encode|exec|match|matchAll|bind|latin1Slice|utf8Slice",
   ].join("|")})$`,
 );
 
