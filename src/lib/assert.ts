@@ -9,5 +9,6 @@ export class BrokenInvariant extends Error {
 /** Throws BrokenInvariant if the condition is false. `rule` states what must hold, not what went wrong. It
  *  must never be used to check input from peers or users. */
 export function assert(condition: boolean, rule: string): asserts condition {
+  // Allocates only for a failed assertion.
   if (!condition) throw new BrokenInvariant(`assertion failed: ${rule}`);
 }

@@ -9,6 +9,7 @@ import { ROOT, sourcesOf } from "./sources.ts";
 test("nothing that a @hot function runs allocates, unless it is @cold or its comment says when", async () => {
   const sources = sourcesOf("src").filter(({ text }) => text.includes("@hot"));
   const { marked, allocations } = await checkHot(sources.map(({ path }) => join(ROOT, path)));
+  expect(marked).toBeGreaterThan(80);
   expect(marked).toBe(sources.flatMap(({ text }) => text.match(/@hot\b/g)).length);
   expect(allocations).toEqual([]);
 }, 60_000);

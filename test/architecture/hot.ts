@@ -69,7 +69,7 @@ export async function checkHot(files: readonly string[]): Promise<{ marked: numb
 }
 
 async function* follow({ checker }: Project, marked: readonly ast.Node[]): AsyncGenerator<string> {
-  const isExempt = (node: ast.Node) => ast.isThrowStatement(node) || EXCEPTION.test(commentOf(node));
+  const isExempt = (node: ast.Node) => EXCEPTION.test(commentOf(node));
   // The loop also visits the functions that it adds to the map.
   const callers = new Map(marked.map((node) => [node, ""]));
   for (const [caller, path] of callers)
