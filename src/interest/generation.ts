@@ -48,7 +48,7 @@ export class Generations {
 
   /** Invalidates all results for this account. */
   bump(account: number): void {
-    // Allocates only when the number of accounts has doubled.
+    // Allocates only when the array must grow.
     if (account >= this.accounts.length) this.accounts = grown(this.accounts, account + 1);
     this.accounts[account]!++;
   }

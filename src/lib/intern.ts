@@ -160,7 +160,7 @@ export class NameTable {
       return id;
     }
     const fresh = ++this.#last;
-    // Allocates only when the number of names has doubled.
+    // Allocates only when the arrays must grow.
     if (fresh === this.#addedBy.length) {
       this.#words = grown(this.#words, (fresh + 1) * ENTRY_WORDS);
       this.#addedBy = grown(this.#addedBy, fresh + 1);

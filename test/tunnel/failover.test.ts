@@ -11,6 +11,8 @@ import { message } from "./tunneled.ts";
 setDefaultTimeout(60_000);
 
 const BOTH = ["paired", "none"] as const;
+const RATES = { rttMillis: 20, shortestRttMillis: 20, bytesPerSecond: 0, retransmitted: 0 };
+const STUCK_SOCKET = { ...RATES, isStuck: true, sendBufferBytes: 400_000 };
 
 function expectAllArrived(world: Failing): void {
   expect(world.arrived).toEqual(Array.from({ length: world.sentCount }, (_, i) => i));
@@ -154,8 +156,7 @@ describe.each([...BOTH])("with tunnels: %s", (tunnels) => {
   test("a silent host is left only after a gateway's write deadline would have passed", () => {
     const world = new Failing({ tunnels }).connect();
     const { peer } = world;
-    const sample = { rttMillis: 20, shortestRttMillis: 20, bytesPerSecond: 0, retransmitted: 0 };
-    world.session.progress.tcp = { ...sample, isStuck: true, sendBufferBytes: 400_000 };
+    world.session.progress.tcp = STUCK_SOCKET;
     world.cause("silent host", 60_000);
     // At 100 kB/s a send buffer is full after 4 s. Without TLS a gateway then survives two write deadlines.
     world.publish(24_000);
@@ -280,12 +281,11 @@ test.each([
   "after an outage of %d ms, a plain socket that is stuck (%p) is replaced: %p",
   (millis, isStuck, moves) => {
     const world = new Failing({ tunnels: "none", servers: 1 }).connect();
-    const sample = { rttMillis: 20, shortestRttMillis: 20, bytesPerSecond: 0, retransmitted: 0 };
-    world.session.progress.tcp = { ...sample, isStuck: true, sendBufferBytes: 400_000 };
+    world.session.progress.tcp = STUCK_SOCKET;
     world.cause("black hole", millis);
     for (const { acceptor } of world.wan[0]!.connections) acceptor.pause();
     world.publish(millis - 1_000);
-    world.session.progress.tcp = { ...world.session.progress.tcp, isStuck };
+    world.session.progress.tcp = { ...STUCK_SOCKET, isStuck };
     world.publish(4_000);
     expect([world.arrived.at(-1)! > millis / 10, world.dialer.isClosed]).toEqual([moves, false]);
     expect(world.arrived).toEqual(world.arrived.toSorted((a, b) => a - b));

@@ -121,7 +121,7 @@ export class OutboundAccounts {
    *  subjects. */
   snapshotReceived(account: number, rows: number, at: Millis): void {
     const place = account * NUMBERS_PER_ACCOUNT;
-    // Allocates only when the number of accounts has doubled.
+    // Allocates only when the array must grow.
     if (place >= this.#numbers.length) this.#numbers = grown(this.#numbers, place + NUMBERS_PER_ACCOUNT);
     if (!this.has(account)) this.added(account);
     this.#numbers[place] = rows + 1;

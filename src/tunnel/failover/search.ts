@@ -198,7 +198,7 @@ export class PeerSearch {
   #peerAnswered(next: GreetedSession, now: Millis): void {
     const { session, failover } = this;
     if (failover.needsNewSocket(now)) {
-      this.#keep(next, now);
+      this.#keepCandidate(next, now);
       return failover.on("Unreachable", now, "the old socket is stuck, but a new one works");
     }
     if (session.resumeLine === null) {
@@ -245,7 +245,7 @@ export class PeerSearch {
   /** Keeps another peer as the candidate. If the current peer stays silent while others keep answering, it is
    *  declared unreachable. */
   #found(session: GreetedSession, dialMillis: Millis, now: Millis): void {
-    this.#keep(session, now);
+    this.#keepCandidate(session, now);
     if (!this.failover.isRedialingPeer) return this.failover.on("Found", now);
     const timeoutMillis = GRACE_MILLIS + dialMillis;
     const earlier = this.#answers;
@@ -255,7 +255,7 @@ export class PeerSearch {
     else if (now - earlier.firstAt >= timeoutMillis) this.#peerIsUnreachable(session, now);
   }
 
-  #keep(session: GreetedSession, now: Millis): void {
+  #keepCandidate(session: GreetedSession, now: Millis): void {
     this.#candidate?.session.reset("Client Closed");
     this.#candidate = { session, at: now };
   }
