@@ -32,6 +32,8 @@ export interface Bottleneck {
 export interface TcpSample {
   /** True if nothing was acknowledged for a second, although the peer's receive window was open. */
   readonly isStuck: boolean;
+  /** When the present series of stuck samples began, or NEVER. */
+  readonly stuckSince: Millis;
   /** The present size of the socket's send buffer. */
   readonly sendBufferBytes: number;
   readonly rttMillis: Millis;

@@ -170,6 +170,7 @@ describe("the round trip", () => {
     const world = new Batching(80);
     const tcp = {
       isStuck: false,
+      stuckSince: Number.POSITIVE_INFINITY,
       sendBufferBytes: 0,
       rttMillis: 80,
       shortestRttMillis: 2,

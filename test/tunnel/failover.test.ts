@@ -12,7 +12,7 @@ setDefaultTimeout(60_000);
 
 const BOTH = ["paired", "none"] as const;
 const RATES = { rttMillis: 20, shortestRttMillis: 20, bytesPerSecond: 0, retransmitted: 0 };
-const STUCK_SOCKET = { ...RATES, isStuck: true, sendBufferBytes: 400_000 };
+const STUCK_SOCKET = { ...RATES, isStuck: true, stuckSince: 0, sendBufferBytes: 400_000 };
 
 function expectAllArrived(world: Failing): void {
   expect(world.arrived).toEqual(Array.from({ length: world.sentCount }, (_, i) => i));
@@ -274,23 +274,27 @@ test("messages pass soon after a long outage, even if only the peer's direction 
 
 // At 100 kB/s, a gateway without TLS closes after 24 s: 4 s fill its send buffer, and two deadlines follow.
 test.each([
-  [20_000, true, false],
-  [28_000, false, false],
-  [28_000, true, true],
-])(
-  "after an outage of %d ms, a plain socket that is stuck (%p) is replaced: %p",
-  (millis, isStuck, moves) => {
-    const world = new Failing({ tunnels: "none", servers: 1 }).connect();
-    world.session.progress.tcp = STUCK_SOCKET;
-    world.cause("black hole", millis);
-    for (const { acceptor } of world.wan[0]!.connections) acceptor.pause();
-    world.publish(millis - 1_000);
-    world.session.progress.tcp = { ...STUCK_SOCKET, isStuck };
-    world.publish(4_000);
-    expect([world.arrived.at(-1)! > millis / 10, world.dialer.isClosed]).toEqual([moves, false]);
-    expect(world.arrived).toEqual(world.arrived.toSorted((a, b) => a - b));
-  },
-);
+  { outageMillis: 28_000, progressMillis: 0, resume: true, isReplaced: true },
+  { outageMillis: 10_000, progressMillis: 0, resume: true, isReplaced: true },
+  { outageMillis: 0, progressMillis: 0, resume: true, isReplaced: true },
+  { outageMillis: 28_000, progressMillis: 22_000, resume: true, isReplaced: false },
+  { outageMillis: 28_000, progressMillis: 0, resume: false, isReplaced: false },
+])("a stuck plain socket is replaced when a gateway's would be, and no sooner: %j", (row) => {
+  const gateway = { link: { compression: "off", resume: row.resume } };
+  const world = new Failing({ tunnels: "none", servers: 1, gateway }).connect();
+  const { progress } = world.session;
+  progress.tcp = STUCK_SOCKET;
+  if (row.outageMillis > 0) world.cause("black hole", row.outageMillis);
+  for (const { acceptor } of world.wan[0]!.connections) acceptor.pause();
+  for (let millis = 1_000; millis <= 32_000; millis += 1_000) {
+    if (millis === row.progressMillis || world.arrived.length > 0)
+      progress.tcp = { ...STUCK_SOCKET, stuckSince: world.clock.now() };
+    world.publish(1_000);
+    if (millis === 23_000) expect(world.arrived).toEqual([]);
+  }
+  expect([world.arrived.at(-1)! > 3_000, world.dialer.isClosed]).toEqual([row.isReplaced, false]);
+  expect(world.arrived).toEqual(world.arrived.toSorted((a, b) => a - b));
+});
 
 test("a socket that has fully recovered from a long outage is kept", () => {
   const world = new Failing({ servers: 1, delayMillis: 200 }).connect();

@@ -1,7 +1,7 @@
 // Manages the TCP connection to another server. It chooses the congestion control algorithm, limits
 // the rate, and passes the kernel's statistics to the session.
 
-import type { Millis } from "../../lib/clock.ts";
+import { type Millis, NEVER } from "../../lib/clock.ts";
 import type { TcpSample } from "../../wan/link-progress.ts";
 import type { SocketOptions, TcpInfo } from "../linux/socket-options.ts";
 import type { Session } from "../session/session.ts";
@@ -35,6 +35,7 @@ export class TcpConnection {
   #last: TcpInfo;
   /** The session's `sentBytes` at the last check(). */
   #sentBytes = -1;
+  #stuckSince: Millis = NEVER;
   #rateMax = 0;
   readonly #perSecond = { acknowledgedBytes: 0, sentBytes: 0, retransmittedBytes: 0 };
 
@@ -74,7 +75,7 @@ export class TcpConnection {
     // A resumed session still has the algorithm of its previous connection.
     session.progress.congestionControl = this.#algorithm;
     session.progress.bottleneck = this.#finder.sample(info, hasBacklog, this.#algorithm === BBR, now);
-    if (session.isLongDistance) session.progress.tcp = this.#sample(before, info);
+    if (session.isLongDistance) session.progress.tcp = this.#sample(before, info, now);
     return before.unacknowledgedSegments > 0 && info.acknowledgedBytes === before.acknowledgedBytes;
   }
 
@@ -93,17 +94,20 @@ export class TcpConnection {
     this.limitRate(session);
   }
 
-  #sample(before: TcpInfo, info: TcpInfo): TcpSample {
+  #sample(before: TcpInfo, info: TcpInfo, now: Millis): TcpSample {
     // Bytes that this host's own firewall or routing table drops never count as in flight. They stay unsent
     // although the peer's window is open.
     const isDroppedLocally =
       before.unsentBytes > 0 && info.windowLimitedMillis === before.windowLimitedMillis;
     const expectsAck = before.unacknowledgedSegments > 0 || isDroppedLocally;
+    const isStuck = expectsAck && info.acknowledgedBytes === before.acknowledgedBytes;
+    this.#stuckSince = isStuck ? Math.min(this.#stuckSince, now) : NEVER;
     const rates = this.#perSecond;
     for (const count of ["acknowledgedBytes", "sentBytes", "retransmittedBytes"] as const)
       rates[count] += SAMPLE_WEIGHT * (info[count] - before[count] - rates[count]);
     return {
-      isStuck: expectsAck && info.acknowledgedBytes === before.acknowledgedBytes,
+      isStuck,
+      stuckSince: this.#stuckSince,
       sendBufferBytes: info.bufferBytes,
       rttMillis: info.smoothedRttMillis,
       shortestRttMillis: info.rttMillis,

@@ -227,9 +227,8 @@ export class TunnelFailover {
   /** Whether a plain socket is stuck, a plain gateway would have closed it by now, and the connection can
    *  fail over. After a long outage, TCP may wait as long again before it retransmits. */
   needsNewSocket(now: Millis): boolean {
-    const { resumable, progress } = this.session;
-    if (!this.isSuspect || resumable !== null || progress.tcp?.isStuck !== true) return false;
-    return this.mayLeavePeer(now) && this.#obstacle(now) === null;
+    if (!this.isSuspect || this.session.resumable !== null) return false;
+    return this.#plainGateway.hasClosedStuckSocket(now) && this.#obstacle(now) === null;
   }
 
   /** Whether another server of the region has answered while the peer is silent. */
@@ -429,6 +428,7 @@ export class TunnelFailover {
   }
 
   tick(now: Millis): void {
+    this.#plainGateway.watchSocket(now);
     if (this.isRedialingPeer) this.#plainGateway.silent(now);
     if (this.isSuspect || this.isServerAtFault) this.#plainGateway.unread(this.sent.unconfirmedBytes, now);
     else this.#plainGateway.reads();

@@ -22,6 +22,9 @@ export class PlainGateway {
   closesAt: Millis = NEVER;
   /** When a plain gateway would probably give up a remote server that has stopped reading, or NEVER. */
   probablyClosesAt: Millis = NEVER;
+  /** Since when a gateway's write would have been blocked by a stuck socket. The value is out of date if it
+   *  precedes the TCP sample's `stuckSince`. */
+  #blockedSince: Millis = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly session: DialedSession) {}
 
@@ -37,6 +40,22 @@ export class PlainGateway {
     const { progress, egress, tunnel } = this.session;
     const roomBytes = progress.tcp?.isStuck ? progress.tcp.sendBufferBytes : SOCKET_BYTES_MAX;
     if (egress.pendingBytes > roomBytes) this.disconnected(now + blockedMillisMax(tunnel.options));
+  }
+
+  /** Call it regularly in every state. A socket can stay stuck although the peer answers on new ones. */
+  watchSocket(now: Millis): void {
+    const { progress, egress } = this.session;
+    if (!progress.tcp?.isStuck || egress.pendingBytes <= progress.tcp.sendBufferBytes) return;
+    if (!this.#isStillBlocked) this.#blockedSince = now;
+  }
+
+  /** Whether the socket is still stuck, and a plain gateway would have closed it for that reason. */
+  hasClosedStuckSocket(now: Millis): boolean {
+    return this.#isStillBlocked && now >= this.#blockedSince + blockedMillisMax(this.session.tunnel.options);
+  }
+
+  get #isStillBlocked(): boolean {
+    return this.#blockedSince >= (this.session.progress.tcp?.stuckSince ?? NEVER);
   }
 
   /** Call it regularly while the remote server seems not to read. `unreadBytes` is everything that has been

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, setDefaultTimeout, test } from "bun:test";
 import { whyNoCertificates } from "../../lab/certificates.ts";
-import { portsOf, silence } from "../../lab/faults/packet-faults.ts";
+import { forget, portsOf, silence } from "../../lab/faults/packet-faults.ts";
 import { whyAbsent, whyNoIsthmus } from "../../lab/member.ts";
 import { inbound } from "../../lab/monitoring/gatewayz.ts";
 import { guardProcesses } from "../../lab/process.ts";
@@ -58,5 +58,20 @@ describeUnless(missing, "tunnels on a packet network", () => {
     await flow.flows(10, 30_000);
     expect(await flow.stop()).toMatchObject({ duplicated: 0, reordered: 0 });
     expect(await connectionIds(cluster.servers("east"))).toEqual(ids);
+  });
+
+  test("replace their socket to a server without a tunnel when a firewall forgets it", async () => {
+    await using wan = await Wan.open(20, "east", "west");
+    const tunnels = (region: string): number => (region === "west" ? 0 : 1);
+    await using plain = await SuperCluster.up({ sites: wan.sites, tunnels, isSecure: true });
+    const [east, west] = [await plain.client("east"), await plain.client("west")];
+    const flow = await Flow.established(east, west);
+    await collect(west, "bulk");
+    await reaches(east, west);
+    forget(wan.sites.west, "drop");
+    for (let i = 0; i < 50; i++) east.publish("bulk", new Uint8Array(100_000));
+    await eventually(() => expect(plain.tunnels("east")[0]!.log).toContain("old socket is stuck"), 60_000);
+    await flow.flows(10, 30_000);
+    expect(await flow.stop()).toMatchObject({ duplicated: 0, reordered: 0 });
   });
 });
