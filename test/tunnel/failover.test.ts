@@ -292,8 +292,20 @@ test.each([
     world.publish(1_000);
     if (millis === 23_000) expect(world.arrived).toEqual([]);
   }
-  expect([world.arrived.at(-1)! > 3_000, world.dialer.isClosed]).toEqual([row.isReplaced, false]);
+  expect([world.arrived.at(-1)! > 3_000, world.dialer.isClosed]).toEqual([row.isReplaced, !row.resume]);
   expect(world.arrived).toEqual(world.arrived.toSorted((a, b) => a - b));
+  // Pull requests from before this time are dropped once they have expired.
+  if (row.isReplaced) expect(world.session.egress.queue!.unreachableUntil).toBeGreaterThan(0);
+});
+
+test("a stuck plain socket is kept if it answers a PING before a new one works", () => {
+  const world = new Failing({ tunnels: "none", servers: 1 }).connect();
+  world.session.progress.tcp = STUCK_SOCKET;
+  world.cause("black hole", 28_000);
+  world.publish(32_000);
+  world.pass(100);
+  expect(world.history("moved")).toEqual([]);
+  expectAllArrived(world);
 });
 
 test("a socket that has fully recovered from a long outage is kept", () => {

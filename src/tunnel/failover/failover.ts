@@ -108,9 +108,9 @@ export class TunnelFailover {
   /** Handles an event by making the transition in the FAILOVER table. `cause` appears in the log, and in the
    *  -ERR if the connection is closed. */
   on(event: FailoverEvent, now: Millis, cause = CAUSES[event] ?? ""): void {
-    if (event === "Disconnected" || event === "Ended" || this.#hasPeerClosed)
-      this.#plainGateway.disconnected(now);
-    if (event === "Recovered" && this.needsNewSocket(now)) return;
+    const isSocketLost =
+      event === "Disconnected" || event === "Ended" || (event === "Unreachable" && this.needsNewSocket(now));
+    if (isSocketLost || this.#hasPeerClosed) this.#plainGateway.disconnected(now);
     if (event === "Recovered") this.#mayBeStalled = false;
     if (event === "Silent" && this.state === "Draining" && !this.mayLeavePeer(now)) return;
     const next = FAILOVER[this.state][event];
@@ -224,11 +224,10 @@ export class TunnelFailover {
     return now >= this.#plainGateway.closesAt;
   }
 
-  /** Whether a plain socket is stuck, a plain gateway would have closed it by now, and the connection can
-   *  fail over. After a long outage, TCP may wait as long again before it retransmits. */
+  /** Whether a plain socket is stuck, and a plain gateway would have closed it by now. After a long outage,
+   *  TCP may wait as long again before it retransmits. */
   needsNewSocket(now: Millis): boolean {
-    if (!this.isSuspect || this.session.resumable !== null) return false;
-    return this.#plainGateway.hasClosedStuckSocket(now) && this.#obstacle(now) === null;
+    return this.isSuspect && this.session.resumable === null && this.#plainGateway.hasClosedStuckSocket(now);
   }
 
   /** Whether another server of the region has answered while the peer is silent. */

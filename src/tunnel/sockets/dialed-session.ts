@@ -267,7 +267,9 @@ export class DialedSession extends TunnelSession implements Successor {
     if (op === Op.Broken) return this.closeForFault(this.reader.fault);
     if (this.listener !== null) return this.listener(op, now);
     if (!this.confirmed) this.#handshake.on("Answered", now);
-    if (this.failover?.isSuspect && this.resumable === null) this.failover.on("Recovered", now);
+    // Only a PONG proves that a stuck socket works in our direction too.
+    const isProof = op === Op.Pong || !this.failover?.needsNewSocket(now);
+    if (this.failover?.isSuspect && this.resumable === null && isProof) this.failover.on("Recovered", now);
     // A stopping server withdraws the interest of its routes. That interest still exists on the other
     // servers, so the withdrawal is not forwarded.
     if (this.connection?.remoteEnd?.isReturning && op !== Op.Pong) return;
