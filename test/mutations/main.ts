@@ -51,8 +51,9 @@ async function search(copy: string, mutation: Mutation, seconds: number): Promis
  *  reports it and goes on with the next seed. */
 async function searchHostile(copy: string, mutation: Mutation): Promise<string> {
   await mutate(copy, mutation);
+  const filters = (mutation.needs ?? []).map((name) => `--with=${name}`);
   const run = (cwd: string, ...args: string[]) =>
-    bun(cwd, ["test/simulation/region/main.ts", "hostile", "--bail", ...args]);
+    bun(cwd, ["test/simulation/region/main.ts", "hostile", "--bail", ...filters, ...args]);
   for (let minutes = HOSTILE_MINUTES, range: string[] = []; minutes > 0;) {
     const { output } = await run(copy, "--minutes", `${minutes}`, ...range);
     const [, seed, seconds, violation] = /^seed (\d+) fails after (\d+) s.*\n *(.*)/m.exec(output) ?? [];

@@ -57,7 +57,7 @@ async function reduce(trial: HostileTrial, kind: ViolationKind): Promise<Hostile
   return least;
 }
 
-function featuresOf(layout: Layout): string[] {
+export function featuresOf(layout: Layout): string[] {
   return Object.entries(layout).flatMap(([name, value]) => (value === true ? [name] : []));
 }
 

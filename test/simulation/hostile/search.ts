@@ -8,11 +8,13 @@ import { parseArgs } from "node:util";
 import { seededInteger } from "../../lab/seed.ts";
 import { UNIT_JIT } from "../../runner/jit.ts";
 import { ASSERTIONS } from "./assertions.ts";
-import { replayHostile } from "./judge.ts";
+import { featuresOf, replayHostile } from "./judge.ts";
+import { hostileTrialOf } from "./trial.ts";
 import type { SeedResult } from "./worker.ts";
 
 /** A process runs this many seeds, because it keeps every configuration that it has read. */
 const BATCH_COUNT = 400;
+const SKIPPED_MAX = 10_000;
 /** A seed that takes longer on the clock is in an endless step. */
 const HANG_MILLIS = 300_000;
 const NO_RESULT = { attackCount: 0, lineCount: 0, owedCount: 0, isOutOfTime: false, reached: [] };
@@ -22,6 +24,7 @@ const OPTIONS = {
   replay: { type: "string" },
   log: { type: "boolean" },
   bail: { type: "boolean" },
+  with: { type: "string", multiple: true },
 } as const;
 
 /** Returns whether all is well. Throws if the arguments are invalid. */
@@ -36,7 +39,7 @@ export async function searchHostile(args: string[]): Promise<boolean> {
   const startedAt = performance.now();
   const tally = new Tally();
   console.log(`The first seed is ${first}.`);
-  for await (const [seed, result] of resultsOf(first, count)) {
+  for await (const [seed, result] of resultsOf(seedsWith(values.with ?? [], first, count))) {
     const seconds = (performance.now() - startedAt) / 1_000;
     tally.add(seed, result, seconds);
     if (seconds > 60 * (minutes ?? Number.POSITIVE_INFINITY) || (values.bail && tally.failedCount > 0)) break;
@@ -56,20 +59,37 @@ function numberOf(text: string): number {
   return Number(text);
 }
 
-async function* resultsOf(first: number, count: number): AsyncGenerator<[number, SeedResult]> {
-  for (let seed = first; seed < first + count;) {
-    const end = Math.min(first + count, seed + BATCH_COUNT);
-    const command = [process.execPath, join(import.meta.dir, "worker.ts"), `${seed}`, `${end - seed}`];
+/** Skips the seeds that lack one of the `wanted` roles and features. */
+function* seedsWith(wanted: readonly string[], first: number, count: number): Generator<number> {
+  for (let seed = first, skipped = 0; seed < first + count; seed++) {
+    const { layout } = hostileTrialOf(seed);
+    const present = new Set([...layout.roles, ...featuresOf(layout)]);
+    skipped = present.isSupersetOf(new Set(wanted)) ? 0 : skipped + 1;
+    if (skipped === 0) yield seed;
+    else if (skipped > SKIPPED_MAX) throw new Error(`no seed has ${wanted.join(" and ")}; see trial.ts`);
+  }
+}
+
+async function* resultsOf(seeds: Generator<number>): AsyncGenerator<[number, SeedResult]> {
+  const batch: number[] = [];
+  for (;;) {
+    while (batch.length < BATCH_COUNT) {
+      const { value, done } = seeds.next();
+      if (done) break;
+      batch.push(value);
+    }
+    if (batch.length === 0) return;
+    const command = [process.execPath, join(import.meta.dir, "worker.ts"), ...batch.map(String)];
     const worker = Bun.spawn(command, { env: { ...process.env, ...UNIT_JIT } });
     const watchdog = setTimeout(() => worker.kill("SIGKILL"), HANG_MILLIS);
     try {
       for await (const line of createInterface({ input: Readable.from(worker.stdout) })) {
         watchdog.refresh();
-        yield [seed++, JSON.parse(line)];
+        yield [batch.shift()!, JSON.parse(line)];
       }
       await worker.exited;
       const why = `its process has ended with ${worker.signalCode ?? `status ${worker.exitCode}`}`;
-      if (seed < end) yield [seed++, { ...NO_RESULT, violations: [["crash", why]] }];
+      if (batch.length > 0) yield [batch.shift()!, { ...NO_RESULT, violations: [["crash", why]] }];
     } finally {
       clearTimeout(watchdog);
       worker.kill("SIGKILL");

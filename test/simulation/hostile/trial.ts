@@ -86,6 +86,7 @@ const FEATURES = {
 export interface Layout extends Readonly<Record<keyof typeof FEATURES, boolean>> {
   readonly deployment: (typeof DEPLOYMENTS)[number];
   readonly roles: readonly Role[];
+  readonly hasFloods: boolean;
   /** The resolver of east in operator mode; null if the files list the accounts. */
   readonly resolver: "memory" | "cache" | "full" | null;
 }
@@ -162,6 +163,7 @@ function layoutOf(draw: Draw, hasFloods: boolean): Layout {
   return {
     deployment,
     roles,
+    hasFloods,
     resolver: hasOperator || writesJwt ? draw.of(["memory", "cache", "cache", "full"] as const) : null,
     ...features,
     writesJwt,

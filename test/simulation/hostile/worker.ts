@@ -1,5 +1,5 @@
 // Runs seeds for search.ts in a process of its own, and prints one line of JSON after each.
-// Usage: bun test/simulation/hostile/worker.ts FIRST COUNT
+// Usage: bun test/simulation/hostile/worker.ts SEED…
 
 import { recordAssertions } from "./assertions.ts";
 
@@ -18,8 +18,7 @@ const reached = recordAssertions();
 const { judge } = await import("./judge.ts");
 const { hostileTrialOf } = await import("./trial.ts");
 
-const [first = 1, count = 1] = process.argv.slice(2).map(Number);
-for (let seed = first; seed < first + count; seed++) {
+for (const seed of process.argv.slice(2).map(Number)) {
   const { checker, attackCount, lineCount, owedCount, isOutOfTime } = judge(hostileTrialOf(seed));
   const counts = { attackCount, lineCount, owedCount, isOutOfTime };
   const result: SeedResult = { violations: [...checker.violations], ...counts, reached: [...reached] };
