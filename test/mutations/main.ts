@@ -67,11 +67,17 @@ async function searchHostile(copy: string, mutation: Mutation): Promise<string> 
   return "missed";
 }
 
+/** The selections of tests that have passed without a mutation. Some take minutes, and are used often. */
+const passedSelections = new Set<string>();
+
 /** The tests must pass without the mutation, or their failure would prove nothing. */
 async function runTests(copy: string, mutation: Mutation, file: string, names: string): Promise<string> {
   const run = () => bun(copy, ["test", "--bail", "--path-ignore-patterns=", "-t", names, file]);
-  const { success, output } = await run();
-  if (!success || /^ *0 pass$/m.test(output)) return `its tests don't pass without it:\n${output}`;
+  if (!passedSelections.has(`${file} ${names}`)) {
+    const { success, output } = await run();
+    if (!success || /^ *0 pass$/m.test(output)) return `its tests don't pass without it:\n${output}`;
+    passedSelections.add(`${file} ${names}`);
+  }
   await mutate(copy, mutation);
   const failed = /^\(fail\) (.*)/m.exec((await run()).output);
   return failed === null ? `missed by ${file}` : `found by ${file}: ${failed[1]}`;
