@@ -20,7 +20,7 @@ export interface Mutation extends Edit {
   /** The simulation searches only this scenario; absent: all. With "hostile", new seeds of the search for
    *  hostile input must find it. */
   readonly scenario?: string;
-  /** The roles and features without which no hostile seed reaches the bug. The search skips other seeds. */
+  /** For a bug that few hostile seeds reach: the deployment, roles and features of the seeds to search. */
   readonly needs?: readonly string[];
   /** A file of `bun run check` that must find it too, where that command lacks the tests or the search. */
   readonly checkedBy?: string;
@@ -321,7 +321,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "#addLine(size: number): WaitingLines {",
     to: "#records = new WaitingMessages(); #addLine(size: number) { this.#records.note(size, 0, 0);",
     scenario: "hostile",
-    needs: ["region", "hasRules", "hasFloods"],
+    needs: ["box", "region", "hasRules", "hasFloods"],
     checkedBy: "test/access/budgets/region-budget.test.ts",
   },
   {

@@ -59,11 +59,11 @@ function numberOf(text: string): number {
   return Number(text);
 }
 
-/** Skips the seeds that lack one of the `wanted` roles and features. */
+/** Skips the seeds that lack one of the `wanted` names of a deployment, role or feature. */
 function* seedsWith(wanted: readonly string[], first: number, count: number): Generator<number> {
   for (let seed = first, skipped = 0; seed < first + count; seed++) {
     const { layout } = hostileTrialOf(seed);
-    const present = new Set([...layout.roles, ...featuresOf(layout)]);
+    const present = new Set([layout.deployment, ...layout.roles, ...featuresOf(layout)]);
     skipped = present.isSupersetOf(new Set(wanted)) ? 0 : skipped + 1;
     if (skipped === 0) yield seed;
     else if (skipped > SKIPPED_MAX) throw new Error(`no seed has ${wanted.join(" and ")}; see trial.ts`);

@@ -17,7 +17,7 @@ const USAGE = `bun run sim COMMAND
   rules [count] [rule…]    leaves out rules 1 to 11 in turn, and prints the first seed that notices
   hostile [count] [first]  runs hostile peers against all deployments, and prints the seeds that fail
   hostile --minutes N      the same with new seeds, for N minutes; --bail stops at the first failure
-  hostile --with NAME      runs only the seeds that have this role or feature; it may be repeated
+  hostile --with NAME      runs only the seeds with this deployment, role or feature; it may be repeated
   hostile --replay SEED    prints a small case for each violation of a seed; --log adds the servers' log
   tunnel [count] [first]   runs tunnels through congestion and failovers, and prints the seeds that fail
   tunnel-replay SEED       prints the faults, log lines and arrivals of one seed`;
