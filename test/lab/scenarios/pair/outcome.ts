@@ -33,7 +33,8 @@ export interface Promises {
   readonly isLossless?: boolean;
   /** Two servers may forward until they notice each other. */
   readonly mayDuplicate?: boolean;
-  /** So many messages may be reordered by any time. */
+  /** So many messages may be reordered by any time. A busy machine raises this up to fivefold, because a
+   *  server that has waited for a core writes more messages at once. */
   readonly lateCountMax?: number;
   /** Absent if the number depends on chance. */
   readonly changes?: number;
@@ -50,7 +51,8 @@ export function brokenPromises(promised: Promises, outcome: Outcome): string[] {
   if (promised.isLossless && lost > 0) broken.push(`${lost} of ${sent} messages were lost`);
   if (!promised.mayDuplicate && duplicated > 0)
     broken.push(`${duplicated} of ${sent} messages arrived twice`);
-  if (reordered > (promised.lateCountMax ?? 0) && reorderedByMillis >= REORDERED_MILLIS_MAX + excusedMillis)
+  const lateCountMax = (promised.lateCountMax ?? 0) * (1 + excusedMillis / REORDERED_MILLIS_MAX);
+  if (reordered > lateCountMax && reorderedByMillis >= REORDERED_MILLIS_MAX + excusedMillis)
     broken.push(`${reordered} of ${sent} messages were reordered, by up to ${reorderedByMillis} ms`);
   if (changes !== (promised.changes ?? changes))
     broken.push(`a server became active ${changes} times, not ${promised.changes}`);
