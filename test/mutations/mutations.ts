@@ -321,7 +321,6 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "#addLine(size: number): WaitingLines {",
     to: "#records = new WaitingMessages(); #addLine(size: number) { this.#records.note(size, 0, 0);",
     scenario: "hostile",
-    needs: ["box", "region", "hasRules", "hasFloods"],
     checkedBy: "test/access/budgets/region-budget.test.ts",
   },
   {
