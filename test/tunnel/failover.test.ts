@@ -298,6 +298,17 @@ test.each([
   if (row.isReplaced) expect(world.session.egress.queue!.unreachableUntil).toBeGreaterThan(0);
 });
 
+test("a plain socket that is no longer stuck is kept, even if its peer does not read", () => {
+  const world = new Failing({ tunnels: "none", servers: 1 }).connect();
+  world.session.progress.tcp = STUCK_SOCKET;
+  world.cause("black hole", 28_000);
+  for (const { acceptor } of world.wan[0]!.connections) acceptor.pause();
+  world.publish(27_000);
+  world.session.progress.tcp = { ...STUCK_SOCKET, isStuck: false, stuckSince: Number.POSITIVE_INFINITY };
+  world.publish(4_000);
+  expect([world.history("moved"), world.arrived, world.dialer.isClosed]).toEqual([[], [], false]);
+});
+
 test("a stuck plain socket is kept if it answers a PING before a new one works", () => {
   const world = new Failing({ tunnels: "none", servers: 1 }).connect();
   world.session.progress.tcp = STUCK_SOCKET;
