@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import { bytesOf } from "../../../src/lib/bytes.ts";
 import { type Line, LineReader, messageLine } from "../frames.ts";
+import type { SimulatedProcess } from "../process.ts";
 import {
   COPIES_MAX,
   HONEST_NAME,
@@ -12,6 +13,7 @@ import {
   type ViolationKind,
 } from "./checker.ts";
 import { grantOf } from "./grant.ts";
+import { Meter } from "./meter.ts";
 import { hostileTrialOf, type Layout } from "./trial.ts";
 
 const LAYOUT: Layout = {
@@ -166,3 +168,17 @@ test.each([
     expect([...checker.violations.keys()]).toEqual(["too many copies"]);
   },
 );
+
+test.each([
+  [1, ["heap"]],
+  [16, []],
+])("a step that keeps 4 MiB is compared with a bound of %i MiB at once", (boundMib, kinds) => {
+  const [meter, checker, process] = [new Meter(), checkerWithMessages([]), {} as SimulatedProcess];
+  // In a large heap, so little growth starts no garbage collection.
+  const kept = [new Uint8Array(256 << 20)];
+  meter.watch({ process, core: { isTunnel: true } } as never, checker, () => boundMib << 20);
+  meter.begin();
+  process.runStep(() => kept.push(new Uint8Array(4 << 20)));
+  expect<string[]>([...checker.violations.keys()]).toEqual(kinds);
+  expect(kept).toHaveLength(2);
+});

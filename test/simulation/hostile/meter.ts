@@ -1,7 +1,7 @@
 // Measures the processor time of each step of a server, and the heap. These are the only checks that depend
 // on the machine, so the fixed seeds run without them.
 
-import { fullGC } from "bun:jsc";
+import { edenGC, fullGC } from "bun:jsc";
 import { type Millis, NEVER } from "../../../src/lib/clock.ts";
 import type { AnyCore } from "../../../src/server/any-core.ts";
 import type { SimulatedProcess } from "../process.ts";
@@ -18,7 +18,7 @@ const SEED_MILLIS_MAX = 8_000;
 const FREE_MILLIS = 100;
 const SAMPLE_MILLIS = 2;
 const HEAP_PERIOD_MILLIS = 50;
-/** After a collection, the next one waits until the heap has grown by this much. */
+/** After a full collection, the next one waits until the heap has grown by this much. */
 const COLLECTION_BYTES = 16 * MIB;
 
 /** Ends a run that has used up its time, or has confirmed its long step. It is not a failure. */
@@ -36,7 +36,7 @@ export class Meter {
   readonly #cores: AnyCore[] = [];
   #sample = { at: 0, millis: 0 };
   #heapReadAt: Millis = 0;
-  /** The size of the heap at which garbage is collected next. */
+  /** The size of the heap at which the next full collection starts. */
   #collectsAtBytes = 0;
 
   /** With `chargesClock`, a server's clock advances while it computes, so that it can end a step on time as
@@ -90,6 +90,8 @@ export class Meter {
   }
 
   #checkHeap(checker: HostileChecker, boundBytes: number): void {
+    // Only a collection updates the heap's size, and a large heap may go without one for a whole seed.
+    edenGC();
     if (this.#heapBytes() > Math.max(this.#baseBytes + boundBytes, this.#collectsAtBytes)) {
       fullGC();
       const grownBytes = this.#heapBytes() - this.#baseBytes;
