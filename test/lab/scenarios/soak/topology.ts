@@ -46,6 +46,9 @@ const START_MILLIS = 90_000;
 /** Problems that do not count against a recovery. A link is listed as too slow for ten seconds after its last
  *  loss. */
 const IGNORED_PROBLEMS = ["link too slow"];
+/** Problems that may outlast a recovery, but must end before the next round. If two outages delay consecutive
+ *  PINGs, a gateway's round trip is listed as slow until its next PING, which can be 15 seconds away. */
+const LINGERING_PROBLEMS = ["yields damped", "slow round trip"];
 
 export class Topology {
   readonly east: Pair;
@@ -126,9 +129,9 @@ export class Topology {
   }
 
   /** Waits until each pair has an active server and a standby, and no Isthmus server misses a connection.
-   *  `isUndamped`: and no yield would have to wait. */
-  async whole(withinMillis: number, isUndamped = false): Promise<void> {
-    const ignored = isUndamped ? IGNORED_PROBLEMS : [...IGNORED_PROBLEMS, "yields damped"];
+   *  With `isAtRest`, it also waits for the end of LINGERING_PROBLEMS. */
+  async whole(withinMillis: number, isAtRest = false): Promise<void> {
+    const ignored = isAtRest ? IGNORED_PROBLEMS : [...IGNORED_PROBLEMS, ...LINGERING_PROBLEMS];
     const isRecovered = async (): Promise<boolean> => {
       for (const server of this.isthmuses) {
         const problems = await problemsAt(server);
