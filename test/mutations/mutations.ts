@@ -330,6 +330,7 @@ export const MUTATIONS: readonly Mutation[] = [
     to: "for (let q = queue; q !== undefined; q = this.#dueQueues.pop()) this.writeGroup(snapshot, node, q);",
     also: { file: "src/access/border/advertised-parts.ts", from: "MASKS_MAX = 64", to: "MASKS_MAX = 0" },
     scenario: "hostile",
+    needs: ["client", "hasFloods", "hasRules"],
     checkedBy: "test/router/inter-server/interest-sender.test.ts",
   },
   {
@@ -338,6 +339,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "#roomBytes = TRACED_RECEIVERS_BYTES_MAX;",
     to: "#roomBytes = Infinity;",
     scenario: "hostile",
+    needs: ["client", "hasFloods"],
     checkedBy: "test/router/routing/trace.test.ts",
   },
   {
@@ -363,6 +365,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "return isRight === true ? user === wanted : isRight;",
     to: "return user === wanted;",
     scenario: "hostile",
+    needs: ["route"],
     checkedBy: "test/router/route/session.test.ts",
   },
   {
