@@ -248,6 +248,7 @@ export class Attack<Hostile extends HostilePeer = HostilePeer> {
   #login(login: Login): void {
     const links = this.hostile.links();
     if (links.length >= LINKS_MAX) this.draw.of(links).peer.end.terminate();
+    this.world.logins.push(login);
     this.hostile.login(this.draw, login);
   }
 

@@ -16,7 +16,7 @@ import { Attack } from "./attacks.ts";
 import { HOSTILE, HostileChecker, type Message } from "./checker.ts";
 import { Client } from "./client.ts";
 import { grantOf } from "./grant.ts";
-import type { HostilePeer } from "./hostile-peer.ts";
+import type { HostilePeer, Login } from "./hostile-peer.ts";
 import { HostileRegion } from "./hostile-region.ts";
 import { HostileRoute } from "./hostile-route.ts";
 import { HostileClient, HostileEdge, HostileHub, HostileSystemClient } from "./hostile-tenant.ts";
@@ -95,6 +95,8 @@ export class HostileDeployment extends Deployment {
   lineCount = 0;
   /** An upper bound of the memory that the hostile subscriptions take on one server. */
   subscriptionBytes = 0;
+  /** The hostile logins. Until its handshake, each holds the input behind it in the shared heap. */
+  readonly logins: Login[] = [];
   /** The number of servers that a hostile route has said are connected to it. */
   sharedPeerCount = 0;
   /** Whether a hostile hub has stopped reading from a sidecar. */
@@ -258,6 +260,7 @@ export class HostileDeployment extends Deployment {
    *  share one heap, so the bound is stricter than that for one server. */
   #heapBoundBytes(): number {
     let bytes = this.servers.length * (this.subscriptionBytes + this.tenantJwt.heapBytes);
+    for (const { behind = "" } of this.logins) bytes += behind.length;
     for (const peer of this.#hostile.values()) {
       const links = peer.links();
       const isOfBudget = peer.role === "region" && this.checker.grant.hasAllowList;
