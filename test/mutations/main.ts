@@ -60,8 +60,9 @@ async function searchHostile(copy: string, mutation: Mutation): Promise<string> 
     if (seed === undefined) return `missed:\n${output}`;
     minutes -= Number(seconds) / 60;
     const after = `after ${(60 * (HOSTILE_MINUTES - minutes)).toFixed()} s`;
-    if ((await run(REPO_ROOT, "1", seed)).success) return `found by seed ${seed} ${after}: ${violation}`;
-    console.log(`seed ${seed} also fails without the mutation: ${violation}`);
+    const without = await run(REPO_ROOT, "1", seed);
+    if (without.success) return `found by seed ${seed} ${after}: ${violation}`;
+    console.log(`seed ${seed} also fails without the mutation:\n${without.output}`);
     range = [`${2 ** 30}`, `${Number(seed) + 1}`];
   }
   return "missed";
