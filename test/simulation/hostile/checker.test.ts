@@ -169,16 +169,29 @@ test.each([
   },
 );
 
+/** Returns a process whose steps are measured, and the checker that gets the violations. */
+function metered(boundMib: number): [SimulatedProcess, HostileChecker] {
+  const [meter, checker] = [new Meter(), checkerWithMessages([])];
+  const process = { now: () => 0 } as SimulatedProcess;
+  meter.watch({ process, core: { isTunnel: true } } as never, checker, () => boundMib << 20);
+  meter.begin();
+  return [process, checker];
+}
+
 test.each([
   [1, ["heap"]],
   [16, []],
 ])("a step that keeps 4 MiB is compared with a bound of %i MiB at once", (boundMib, kinds) => {
-  const [meter, checker, process] = [new Meter(), checkerWithMessages([]), {} as SimulatedProcess];
   // In a large heap, so little growth starts no garbage collection.
   const kept = [new Uint8Array(256 << 20)];
-  meter.watch({ process, core: { isTunnel: true } } as never, checker, () => boundMib << 20);
-  meter.begin();
+  const [process, checker] = metered(boundMib);
   process.runStep(() => kept.push(new Uint8Array(4 << 20)));
   expect<string[]>([...checker.violations.keys()]).toEqual(kinds);
   expect(kept).toHaveLength(2);
+});
+
+test("a server's clock advances in a step of more than two seconds, so that the step can end", () => {
+  const [process] = metered(16);
+  process.runStep(() => Bun.sleepSync(2_100));
+  expect(process.now()).toBeGreaterThan(0);
 });

@@ -16,6 +16,8 @@ const STEP_MILLIS_MAX = 250;
 const SEED_MILLIS_MAX = 8_000;
 /** A charged clock stands still for this long in each step, so that the run stays about the same. */
 const FREE_MILLIS = 100;
+/** Any clock advances after this time, or a step that a server would end on time could last for minutes. */
+const FREE_MILLIS_MAX = 8 * STEP_MILLIS_MAX;
 const SAMPLE_MILLIS = 2;
 const HEAP_PERIOD_MILLIS = 50;
 /** After a full collection, the next one waits until the heap has grown by this much. */
@@ -58,11 +60,10 @@ export class Meter {
     this.#cores.push(core);
     // A server that restarts reserves the fast path's memory again, which the heap's size counts twice.
     if (!core.isTunnel) this.#baseBytes += 2 * (core.fastPathMemory?.bytes.length ?? 0);
-    const charge = this.chargesClock ? chargeClock(process) : null;
+    const charge = chargeClock(process, this.chargesClock ? FREE_MILLIS : FREE_MILLIS_MAX);
     process.runStep = (step) => {
       const before = this.#sampled();
-      if (charge === null) step();
-      else charge(step);
+      charge(step);
       const now = this.#sampled();
       if (now - before > STEP_MILLIS_MAX)
         checker.fail("long step", `a step of ${host} took ${(now - before).toFixed()} ms`);
@@ -105,11 +106,11 @@ export class Meter {
 }
 
 /** Makes the clock of a process advance during a long step. Returns the function that runs such a step. */
-function chargeClock(process: SimulatedProcess): (step: () => void) => void {
+function chargeClock(process: SimulatedProcess, freeMillis: Millis): (step: () => void) => void {
   const now = process.now.bind(process);
   let stepAt = NEVER;
   let chargedMillis = 0;
-  const ofStep = (): Millis => Math.max(0, performance.now() - stepAt - FREE_MILLIS);
+  const ofStep = (): Millis => Math.max(0, performance.now() - stepAt - freeMillis);
   process.now = () => now() + chargedMillis + ofStep();
   return (step) => {
     stepAt = performance.now();
