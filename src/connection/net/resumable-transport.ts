@@ -268,6 +268,8 @@ export class ResumableTransport implements Transport, CarriedLink {
   giveUp(why: string, reason: CloseReason = why === "" ? "Client Closed" : "Not Resumed"): void {
     if (this.#isOver) return;
     this.#isOver = true;
+    // No limit counts the link from here on, but closeInOrder() can keep it in memory for two more seconds.
+    this.#resumable.release();
     this.#writer.compression.close();
     this.#reader.close();
     this.#dropAttempt();

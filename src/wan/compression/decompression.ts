@@ -32,6 +32,7 @@ export class Decompression {
   close(): void {
     for (const decoder of this.#decoders.values()) decoder.close();
     this.#decoders.clear();
+    this.#out = null;
     this.heldBytes = 0;
   }
 }

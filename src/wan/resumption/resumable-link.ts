@@ -50,8 +50,9 @@ const ENDING_OF_CODE: Readonly<Record<number, Ending>> = { [End.Closed]: "closed
 
 /** - `closed`: there is no connection.
  *  - `awaitingPosition`: the dialer is waiting for the peer to say where to resume.
- *  - `open`: chunks may be sent. */
-type State = "closed" | "awaitingPosition" | "open";
+ *  - `open`: chunks may be sent.
+ *  - `released`: the link has ended and has no buffers. This state is final. */
+type State = "closed" | "awaitingPosition" | "open" | "released";
 
 /** Receives a whole chunk, and must copy whatever it retains. Returns the protocol violation, or null if the
  *  chunk is valid. */
@@ -72,11 +73,11 @@ export class ResumableLink {
   #received = 0;
   #reported = 0;
   /** Frames for the connection are #out[#outFrom, #outTo). */
-  readonly #out = new Uint8Array(OUT_BYTES);
+  #out = new Uint8Array(OUT_BYTES);
   #outFrom = 0;
   #outTo = 0;
   /** The start of a frame that has not arrived completely. */
-  readonly #partial = new Uint8Array(CHUNK_HEAD_BYTES + CHUNK_BYTES_MAX);
+  #partial = new Uint8Array(CHUNK_HEAD_BYTES + CHUNK_BYTES_MAX);
   #partialBytes = 0;
   readonly #chunkHead = new Uint8Array(CHUNK_HEAD_BYTES);
   /** True while the receiver accepts no more chunks. */
@@ -179,7 +180,7 @@ export class ResumableLink {
    *  which the dialer has received. Returns false, and changes nothing, if the link cannot resume from
    *  there. */
   accepted(received: number): boolean {
-    if (!this.#isEndOfFrame(received)) return false;
+    if (this.#state === "released" || !this.#isEndOfFrame(received)) return false;
     this.#connect("open");
     this.#resumeFrom(received);
     this.acknowledge();
@@ -190,7 +191,16 @@ export class ResumableLink {
     this.#connect("closed");
   }
 
+  /** Releases the buffers of a link that has ended. Its positions stay valid, but it cannot be resumed. */
+  release(): void {
+    this.#connect("released");
+    // They are not freed at once, because the receiver may still be reading a chunk.
+    this.#out = this.#partial = NOTHING;
+    this.#unacknowledged.discard();
+  }
+
   #connect(state: State): void {
+    if (this.#state === "released") return;
     this.#connection++;
     this.#state = state;
     this.#outFrom = this.#outTo = this.#partialBytes = this.#repeated = 0;
@@ -217,6 +227,7 @@ export class ResumableLink {
   /** Returns the next bytes for the connection, or null if there are none. They are valid until the next
    *  call. */
   head(): Uint8Array | null {
+    if (this.#state === "released") return null;
     if (this.#outFrom === this.#outTo && this.isOpen) this.#fill();
     return this.#outFrom === this.#outTo ? null : this.#out.subarray(this.#outFrom, this.#outTo);
   }
@@ -285,6 +296,7 @@ export class ResumableLink {
   /** Reads the connection's input until the receiver pauses. Returns what ended the connection or the link,
    *  or null if both are still alive. */
   feed(input: Uint8Array, deliver: Deliver): Ending | null {
+    if (this.#state === "released") return "closed";
     if (!this.isPaused) return this.#read(input, deliver);
     this.#unread = Buffer.concat([this.#unread, input]);
     return null;

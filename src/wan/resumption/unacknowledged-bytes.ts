@@ -65,6 +65,11 @@ export class UnacknowledgedBytes {
     for (const block of released) this.#spare.push(block);
   }
 
+  /** Frees all blocks. The positions stay as they are, so that the bytes can be counted as lost. */
+  discard(): void {
+    for (const block of [...this.#blocks.splice(0), ...this.#spare.splice(0)]) freeBytes(block);
+  }
+
   /** Frees all spare blocks beyond SPARE_BLOCKS, which are left over after a burst. */
   trim(): void {
     while (this.#spare.length > SPARE_BLOCKS) freeBytes(this.#spare.pop()!);

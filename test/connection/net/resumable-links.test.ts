@@ -4,8 +4,9 @@ import { heapStats } from "bun:jsc";
 import { expect, spyOn, test } from "bun:test";
 import * as bytes from "../../../src/lib/bytes.ts";
 import { UnexpectedErrors } from "../../../src/lib/unexpected.ts";
-import { FrameType } from "../../../src/wan/frame.ts";
+import { End, endFrame, FrameType } from "../../../src/wan/frame.ts";
 import type { LinkCompression } from "../../../src/wan/options.ts";
+import { retainedBytes } from "../../support/heap.ts";
 import { DrivenServer } from "./driven-server.ts";
 
 function hubWith(compression: LinkCompression): DrivenServer {
@@ -81,6 +82,33 @@ test("an abandoned link frees its messages, even while cached receivers refer to
   hub.driver.resumableLinks.tick(hub.server.now + 30_000);
   expect(before - heldBytes()).toBeGreaterThan(35_000_000);
   expect(leafs.every(({ session }) => session.ended)).toBe(true);
+});
+
+test("a link that has ended holds no buffers while its socket lingers", () => {
+  const hub = hubWith("off");
+  const leafs = Array.from({ length: 100 }, () => hub.resumable());
+  const ping = Bun.zstdCompressSync("PING\r\n");
+  for (const leaf of leafs) leaf.send(Uint8Array.of(FrameType.Compressed, 0, ping.length), ping);
+  const grownBytes = retainedBytes(() => {
+    for (const leaf of leafs) leaf.send(endFrame(End.Closed));
+  });
+  expect(leafs.every(({ session }) => session.ended)).toBe(true);
+  // Each link has buffers of about 64 KiB for input, decompressed input, output and unacknowledged bytes, and
+  // its decoder has about 90 KB. Only four of these five would be less than the bound.
+  expect(-grownBytes / leafs.length).toBeGreaterThan(315_000);
+});
+
+test("a link that ends during a write writes nothing more", () => {
+  const hub = hubWith("off");
+  const leaf = hub.resumable();
+  let writes = 0;
+  leaf.onWrite = () => {
+    if (++writes > 1) throw new Error("the link still writes");
+    leaf.link.data(endFrame(End.Closed));
+  };
+  leaf.send(Uint8Array.of(FrameType.Plain, 0, 6), "PING\r\n");
+  hub.settle();
+  expect([writes, leaf.session.closing]).toEqual([1, "Client Closed"]);
 });
 
 test("the copies of waiting messages are freed without a garbage collection", () => {
