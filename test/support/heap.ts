@@ -10,7 +10,8 @@ export function retainedBytes(work: () => void): number {
   return heapBytes() - before;
 }
 
-function heapBytes(): number {
+/** Returns the size of that memory, after a garbage collection. */
+export function heapBytes(): number {
   Bun.gc(true);
   return heapStats().heapSize;
 }

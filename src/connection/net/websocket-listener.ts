@@ -120,11 +120,17 @@ class WebSocketLink extends Link {
   }
 
   protected override decode(session: Session, chunk: Uint8Array): number {
-    const frames = this.#frames!;
-    if (session.closing !== null) return 0;
+    const frames = this.#frames;
+    if (frames === null || session.closing !== null) return 0;
     const fault = frames.feed(chunk);
     if (fault !== null) session.transportFault(`websocket: ${fault}`);
     return frames.unread;
+  }
+
+  override ignoreInput(): void {
+    super.ignoreInput();
+    // An unfinished compressed message can hold megabytes, and no limit counts a socket that lingers.
+    this.#frames = null;
   }
 
   override close(...reason: Parameters<Link["close"]>): void {

@@ -20,6 +20,7 @@ import { S2Encoder } from "../../../src/protocol/s2/s2-encoder.ts";
 import { Authority, whyNoCertificates } from "../../lab/certificates.ts";
 import { describeUnless } from "../../lab/skip.ts";
 import { until } from "../../lab/wait.ts";
+import { heapBytes } from "../../support/heap.ts";
 import { connectOf, infoOf, leafInfoOf, TestServer } from "../../support/test-server.ts";
 import { ALL_CLEAR } from "./fake-core.ts";
 import { dialOf, tlsOf } from "./scripts.ts";
@@ -242,6 +243,28 @@ describe.each(["client", "leaf", "gateway"] as const)(
       });
   },
 );
+
+test("a WebSocket that is closed within a compressed message frees it while its socket lingers", async () => {
+  start();
+  const staged = driver.listeners.stageWebSocket(OPEN);
+  staged.use();
+  const unfinished = frames(true)([`PUB a 1000000\r\n${"x".repeat(1_000_000)}\r\n`.repeat(5)]);
+  unfinished[0]! &= 0x7f;
+  const before = heapBytes();
+  using sockets = new DisposableStack();
+  for (let i = 0; i < 8; i++) {
+    const socket = connect({ port: staged.port, host: "127.0.0.1", allowHalfOpen: true });
+    sockets.defer(() => socket.destroy());
+    socket.write(upgradeAt("/"));
+    await hears(socket, "HTTP/1.1 101");
+    socket.write(frames(false)(["CONNECT {}\r\nPING\r\n"]));
+    await hears(socket, "PONG");
+    // No message may begin inside another one.
+    socket.write(Buffer.concat([unfinished, frames(false)(["PING\r\n"])]));
+    await until("the server closes its end", () => socket.readableEnded);
+  }
+  expect(heapBytes() - before).toBeLessThan(16_000_000);
+});
 
 test("a hub that sends thousands of messages over a WebSocket leaves time for others", async () => {
   start();
