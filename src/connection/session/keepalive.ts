@@ -155,8 +155,7 @@ export class Keepalive {
     if (this.#timedPing !== 0 && this.pongs >= this.#timedPing) {
       this.#earlierDelay = this.#lastDelay;
       this.#lastDelay = Math.max(0, now - this.#timedSentAt);
-      this.#timedPing = 0;
-      this.#timedSentAt = NEVER;
+      this.stopTiming();
     }
     const measured = this.#unanswered === 1 && this.#pingSentAt !== NEVER && this.pongs >= this.#ownPing;
     if (measured) {
@@ -168,6 +167,12 @@ export class Keepalive {
     this.#unanswered = 0;
     this.#pingSentAt = NEVER;
     return measured;
+  }
+
+  /** Stops measuring the delay of the timed PING. The next PING is timed instead. */
+  stopTiming(): void {
+    this.#timedPing = 0;
+    this.#timedSentAt = NEVER;
   }
 
   /** Returns the smaller delay of two consecutive timed PINGs. If the later PING is still unanswered, its

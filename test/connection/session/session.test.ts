@@ -96,6 +96,23 @@ test("a closing session that loses its connection does not wait for its link to 
   expect(session.dirties.list).toEqual([session.egress]);
 });
 
+test("PINGs that wait through outages of a resumable link do not show a slow round trip", () => {
+  const session = new Plain();
+  const { keepalive } = session;
+  makeResumable(session);
+  const delays = [true, true, false, false].map((hasOutage, i) => {
+    const now = 15_000 * i;
+    keepalive.asked();
+    keepalive.sent();
+    keepalive.flushed(now);
+    if (hasOutage) session.linkPaused("Read Error", now + 1);
+    if (hasOutage) session.linkResumed(now + 3_999);
+    keepalive.pong(now + 4_000);
+    return keepalive.steadyDelayMillis(now + 4_000);
+  });
+  expect(delays).toEqual([0, 0, 0, 4_000]);
+});
+
 test("a session releases its blocks when its transport is lost", () => {
   const before = countBlocks(arena);
   const session = new Plain();
