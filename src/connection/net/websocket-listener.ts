@@ -129,7 +129,8 @@ class WebSocketLink extends Link {
 
   override ignoreInput(): void {
     super.ignoreInput();
-    // An unfinished compressed message can hold megabytes, and no limit counts a socket that lingers.
+    // No limit counts a socket that lingers, so it must not keep a refused request or an unfinished message.
+    this.#request = "";
     this.#frames = null;
   }
 

@@ -266,6 +266,23 @@ test("a WebSocket that is closed within a compressed message frees it while its 
   expect(heapBytes() - before).toBeLessThan(16_000_000);
 });
 
+test("a refused WebSocket request is freed while its socket lingers", async () => {
+  start();
+  const staged = driver.listeners.stageWebSocket(OPEN);
+  staged.use();
+  const request = Buffer.alloc(500_000, "x");
+  const before = heapBytes();
+  using sockets = new DisposableStack();
+  const refused = Array.from({ length: 100 }, () => {
+    const socket = connect({ port: staged.port, host: "127.0.0.1", allowHalfOpen: true });
+    sockets.defer(() => socket.destroy());
+    socket.write(request);
+    return hears(socket, "HTTP/1.1 431");
+  });
+  await Promise.all(refused);
+  expect(heapBytes() - before).toBeLessThan(100 * 50_000);
+});
+
 test("a hub that sends thousands of messages over a WebSocket leaves time for others", async () => {
   start();
   const allRead = subscriber();
