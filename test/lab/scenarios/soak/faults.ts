@@ -37,7 +37,7 @@ export interface Scene {
   readonly isAlone: boolean;
 }
 
-export interface Fault extends Pick<Event, "parts" | "effect" | "holds" | "isYield"> {
+export interface Fault extends Pick<Event, "parts" | "effect" | "holds" | "isYield" | "pausesRegion"> {
   /** The same for the same fault at another place. */
   readonly name: string;
   /** The seed chooses one; absent: it takes the time that it needs. */
@@ -104,12 +104,16 @@ const KILLS: readonly Fault[] = [
   ...at(["edge"], "kill: a single server", "loss", killed, { seconds: SHORT }),
 ];
 
+const pausing = (seconds: readonly number[]): Partial<Fault> => ({ seconds, pausesRegion: true });
+
 const FREEZES: readonly Fault[] = [
-  ...at(ACTIVE, "freeze: the active server", SILENT_MILLIS, frozen, { seconds: LONG }),
-  ...at(ACTIVE, "freeze: the active server, briefly", SILENT_MILLIS, frozen, { seconds: [0.3, 1, 1.8] }),
+  ...at(ACTIVE, "freeze: the active server", SILENT_MILLIS, frozen, pausing(LONG)),
+  ...at(ACTIVE, "freeze: the active server, briefly", SILENT_MILLIS, frozen, pausing([0.3, 1, 1.8])),
   ...at(STANDBY, "freeze: the standby", "lossless", frozen, { seconds: [...SHORT, ...LONG] }),
-  ...at(["north", "edge"], "freeze: a single server", "wait", frozen, { seconds: SHORT }),
-  ...at(["SOUTH", "DEPOT"], "freeze: a nats-server", "wait", frozen, { seconds: SHORT }),
+  ...at(["north"], "freeze: a single server", "wait", frozen, pausing(SHORT)),
+  ...at(["edge"], "freeze: a single server", "wait", frozen, { seconds: SHORT }),
+  ...at(["SOUTH"], "freeze: a nats-server", "wait", frozen, pausing(SHORT)),
+  ...at(["DEPOT"], "freeze: a nats-server", "wait", frozen, { seconds: SHORT }),
 ];
 
 const unplugged: Act = (server, { topology, millis }) => during(isolate(topology.world, server), millis);

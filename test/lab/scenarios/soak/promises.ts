@@ -48,6 +48,8 @@ export interface Event {
   readonly holds: readonly string[];
   /** The active server hands over its role, instead of being replaced. */
   readonly isYield?: true;
+  /** It freezes the server that receives a region's messages from the other regions. */
+  readonly pausesRegion?: true;
   readonly from: number;
   readonly to: number;
 }
@@ -143,13 +145,10 @@ function noticeableAt(event: Event, path: Path, events: readonly Event[]): numbe
   return isMissed ? Math.max(event.from, freeze.to) : event.from;
 }
 
-/** The gap of a failover. That of a yield is longer if a region without a standby is frozen meanwhile. */
+/** The gap of a failover. That of a yield is longer if another region is paused meanwhile. */
 function gapMillisOf({ isYield, from }: Event, usualMillis: number, events: readonly Event[]): number {
   const isPausedReceiver = (other: Event): boolean =>
-    other.effect === "wait" &&
-    ["north", "SOUTH"].includes(other.parts.join()) &&
-    other.from <= from + usualMillis &&
-    other.to > from;
+    other.pausesRegion === true && other.from <= from + usualMillis && other.to > from;
   return usualMillis + (isYield && events.some(isPausedReceiver) ? PAUSED_RECEIVER_MILLIS : 0);
 }
 

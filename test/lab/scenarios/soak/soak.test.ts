@@ -84,7 +84,8 @@ test("a frozen sender misses a failover until it runs again, and a frozen receiv
 });
 
 test("only a yield may wait two more seconds for a frozen region", () => {
-  const [yielded, frozen] = [{ ...fault(500), isYield: true } as const, fault("wait", "north")];
+  const yielded: Event = { ...fault(500), isYield: true };
+  const frozen: Event = { ...fault(3_000, "west"), pausesRegion: true };
   expect(broken(4, LOST, { events: [yielded, frozen] })).toBe("");
   expect(broken(5, LOST, { events: [yielded, frozen] })).not.toBe("");
   expect(broken(4, LOST, { events: [fault(500), frozen] })).not.toBe("");
