@@ -321,6 +321,7 @@ export const MUTATIONS: readonly Mutation[] = [
     from: "#addLine(size: number): WaitingLines {",
     to: "#records = new WaitingMessages(); #addLine(size: number) { this.#records.note(size, 0, 0);",
     scenario: "hostile",
+    needs: ["region", "hasFloods"],
     checkedBy: "test/access/budgets/region-budget.test.ts",
   },
   {
