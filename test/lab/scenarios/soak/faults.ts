@@ -162,7 +162,7 @@ const TO_SOUTH: [Part, Part][] = [
 ];
 
 const CUTS: readonly Fault[] = [
-  ...at(ACTIVE, "cut: the active server has no network", SILENT_MILLIS, unplugged, { seconds: LONG }),
+  ...at(ACTIVE, "cut: the active server has no network", SILENT_MILLIS, unplugged, pausing(LONG)),
   ...at(STANDBY, "cut: the standby has no network", "lossless", unplugged, { seconds: LONG }),
   ...at(ACTIVE, "cut: the active server's way to the cluster is silent", "wait", hubsCut("unplug"), {
     seconds: SHORT,

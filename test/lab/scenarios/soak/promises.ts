@@ -48,7 +48,7 @@ export interface Event {
   readonly holds: readonly string[];
   /** The active server hands over its role, instead of being replaced. */
   readonly isYield?: true;
-  /** It freezes the server that receives a region's messages from the other regions. */
+  /** The server that receives a region's messages from the other regions stops answering them. */
   readonly pausesRegion?: true;
   readonly from: number;
   readonly to: number;
