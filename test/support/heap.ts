@@ -10,7 +10,7 @@ export function retainedBytes(work: () => void): number {
   return heapBytes() - before;
 }
 
-/** Returns the size of that memory, after a garbage collection. */
+/** Returns how many bytes survive a garbage collection, including the contents of typed arrays. */
 export function heapBytes(): number {
   Bun.gc(true);
   return heapStats().heapSize;

@@ -94,7 +94,7 @@ test("a link that has ended holds no buffers while its socket lingers", () => {
   });
   expect(leafs.every(({ session }) => session.ended)).toBe(true);
   // Each link has buffers of about 64 KiB for input, decompressed input, output and unacknowledged bytes, and
-  // its decoder has about 90 KB. Only four of these five would be less than the bound.
+  // its decoder has about 90 KB. The bound is reached only if all five are released.
   expect(-grownBytes / leafs.length).toBeGreaterThan(315_000);
 });
 
