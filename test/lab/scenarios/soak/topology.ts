@@ -34,6 +34,8 @@ export type Part = (typeof PLACES)[Place][number];
 
 /** The second one has the messages that fill a link. */
 export const ACCOUNTS = ["APP", "BULK"] as const;
+/** One fault may connect a client to a server that another has frozen, so this outlasts any freeze. */
+const CONNECT_MILLIS = 30_000;
 /** The rate of a congested link. */
 export const FULL_BYTES_PER_SECOND = 200_000;
 
@@ -125,7 +127,8 @@ export class Topology {
 
   client(place: Place, account: string = ACCOUNTS[0]): Promise<NatsConnection> {
     const caFile = this.world.member(place).kind === "isthmus" ? this.#authority?.certificate : undefined;
-    return this.world.client(place, { account, more: caFile === undefined ? {} : { tls: { caFile } } });
+    const tls = caFile === undefined ? {} : { tls: { caFile } };
+    return this.world.client(place, { account, more: { ...tls, timeout: CONNECT_MILLIS } });
   }
 
   /** Waits until each pair has an active server and a standby, and no Isthmus server misses a connection.
