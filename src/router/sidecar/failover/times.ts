@@ -29,7 +29,8 @@ export const PROBES_WITH_PRESENCE = 11;
 
 /** Number of probes that the cluster must read after a stall of this process, because the peer may have taken
  *  over meanwhile. The first probe may date from before the stall. If the peer has taken over, the cluster
- *  sends us the peer's presence subscription before it confirms the second probe. */
+ *  sends us the peer's presence subscription before it confirms the second probe. The same holds for a peer
+ *  that has crashed and restarted. */
 export const AWAKE_PROBES = 2;
 
 /** After this many unanswered probes, a server may take over without waiting for AWAKE_PROBES. On a slow

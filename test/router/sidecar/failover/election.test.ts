@@ -25,6 +25,15 @@ describe("a server that starts", () => {
     expect([scene.pass(2_500).role, scene.pass(500).role]).toEqual(["candidate", "active"]);
   });
 
+  test("rule 4: does not take over because of a heartbeat that has waited through its stall", () => {
+    const scene = new Scene();
+    scene.link = scene.server.inbound("A/2");
+    const echo = scene.pass(100).heartbeat!.time;
+    scene.server.now += 1_700;
+    scene.says = { role: "candidate", echo };
+    expect(scene.pass(50).role).toBe("candidate");
+  });
+
   test("stops waiting for a forged server when it hears from its peer", () => {
     const scene = new Scene();
     scene.replies = (repliesTo) => presenceOf({ cluster: "A/9(y)", repliesTo }, "guess");
@@ -93,6 +102,43 @@ describe("a standby", () => {
     scene.says = null;
     scene.server.now += 5_000;
     expect([scene.pass(1_400).role, scene.pass(600).role]).toEqual(["standby", "active"]);
+  });
+
+  test.each([
+    ["has restarted and is active", "standby", [`LS+ ${presenceOf({ nonce: "m" }, "new key")}`]],
+    ["is still gone", "active", []],
+  ])("rule 4: after a stall, checks whether a peer that has crashed %s", (_, role, rest) => {
+    const scene = Scene.standby();
+    scene.server.now += 5_000;
+    scene.link!.disconnect();
+    scene.hub.send(`LS- ${presenceOf()}`);
+    expect(scene.pass(50).role).toBe("standby");
+    scene.hub.send(...rest);
+    expect(scene.pass(400).role).toBe(role);
+  });
+
+  test("rule 4: does not believe the end of a presence subscription that comes from an old backlog", () => {
+    const scene = Scene.standby();
+    scene.says = null;
+    scene.pass(1_400).says = { role: "active", term: 1 };
+    scene.pass(1_000).hub.readableBytes = 0;
+    scene.says = null;
+    scene.link!.disconnect();
+    for (let i = 0; i < 50; i++) scene.pass(100).hub.send(`LS+ backlog.${i}`);
+    scene.hub.send(`LS- ${presenceOf()}`);
+    expect(scene.pass(50).role).toBe("standby");
+  });
+
+  test("rule 4: replaces a crashed peer within a few steps, even if each of them is late", () => {
+    const { server, pair, link, hub } = Scene.standby();
+    server.now += 1_400;
+    link!.disconnect();
+    hub.send(`LS- ${presenceOf()}`);
+    for (let i = 0; i < 4; i++) {
+      server.wait(0);
+      server.now += 700;
+    }
+    expect(pair.status.changes).toEqual({ gone: 1 });
   });
 
   test("rule 4: eventually takes over even if each of its steps is late", () => {
