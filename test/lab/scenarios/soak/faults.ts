@@ -37,7 +37,8 @@ export interface Scene {
   readonly isAlone: boolean;
 }
 
-export interface Fault extends Pick<Event, "parts" | "effect" | "holds" | "isYield" | "pausesRegion"> {
+export interface Fault
+  extends Pick<Event, "parts" | "effect" | "holds" | "isYield" | "needs" | "pausesRegion"> {
   /** The same for the same fault at another place. */
   readonly name: string;
   /** The seed chooses one; absent: it takes the time that it needs. */
@@ -176,6 +177,7 @@ const CUTS: readonly Fault[] = [
   ...at(ACTIVE, "cut: only the active server loses a region", SILENT_MILLIS, gatewaysCut("sever", "SOUTH"), {
     seconds: LONG,
     isYield: true,
+    needs: "SOUTH",
   }),
   ...at(STANDBY, "cut: the direct link is silent", "lossless", gatewaysCut("unplug"), { seconds: LONG }),
   ...at(STANDBY, "cut: the direct link is reset", "lossless", gatewaysCut("sever"), { seconds: SHORT }),

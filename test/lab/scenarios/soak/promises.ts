@@ -48,6 +48,8 @@ export interface Event {
   readonly holds: readonly string[];
   /** The active server hands over its role, instead of being replaced. */
   readonly isYield?: true;
+  /** The yield happens only once the standby reaches this region. */
+  readonly needs?: Part;
   /** The server that receives a region's messages from the other regions stops answering them. */
   readonly pausesRegion?: true;
   readonly from: number;
@@ -152,6 +154,14 @@ function gapMillisOf({ isYield, from }: Event, usualMillis: number, events: read
   return usualMillis + (isYield && events.some(isPausedReceiver) ? PAUSED_RECEIVER_MILLIS : 0);
 }
 
+/** The faults that keep the standby from the region that a yield needs, and so postpone that yield. Source:
+ *  "A standby proves that it is better" in docs/develop/decisions/0016-one-active-server.md. */
+function postponing({ needs, parts, from }: Event, events: readonly Event[]): Event[] {
+  const isOnItsWay = (other: Event): boolean => other.parts.every((part) => [needs, ...parts].includes(part));
+  const all = needs === undefined ? [] : disturbing(needs, events).filter(isOnItsWay);
+  return all.filter((other) => other.effect !== "delay" && other.from <= from + SILENT_MILLIS);
+}
+
 /** When messages of the path may be delayed, and lost. Delays are in the order in which they begin. */
 function exceptionsOf(
   path: Path,
@@ -167,6 +177,8 @@ function exceptionsOf(
         from,
         noticeableAt(event, path, events) + gapMillisOf(event, effect, events) + machineMillis,
       ]);
+    for (const other of postponing(event, events))
+      losses.push([other.to, recovered(other.to) + SILENT_MILLIS]);
     if (effect === "delay") delays.push([from, recovered(to), SLOW_MILLIS]);
     if (effect === "wait") delays.push([from, recovered(to), Number.POSITIVE_INFINITY]);
     const isMisled = effect === SILENT_MILLIS && path.followsDistance === true;

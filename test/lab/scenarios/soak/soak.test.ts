@@ -92,6 +92,14 @@ test("only a yield may wait two more seconds for a frozen region", () => {
   expect(broken(4, LOST, { events: [yielded, fault("wait", "edge")] })).not.toBe("");
 });
 
+test("a yield for a lost region may come later if the standby has lost that region too", () => {
+  const [cut, path] = [{ ...fault(3_000), needs: "SOUTH" } as const, { parts: ["east", "west"] } as const];
+  const killed = fault("loss", "SOUTH");
+  const lostAt = (second: number, other: Event) => broken(second, LOST, { events: [cut, other] }, path);
+  expect([6, 13, 17].map((second) => lostAt(second, killed) === "")).toEqual([false, true, false]);
+  expect(lostAt(13, { ...killed, parts: ["north", "SOUTH"] })).not.toBe("");
+});
+
 test("a slow link may delay a message by a second, and an outage may delay it until the link is back", () => {
   expect(broken(3, { arrivedAt: 5_000 }, { events: [fault("delay")] })).not.toContain("arrived late");
   expect(broken(3, { arrivedAt: 7_000 }, { events: [fault("delay")] })).toContain("arrived late");
