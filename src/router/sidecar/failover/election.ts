@@ -366,29 +366,28 @@ export class Election {
     // this process last stalled.
     const isUpToDate = this.#awakeProbes >= AWAKE_PROBES || this.#unansweredProbes >= PROBES_DESPITE_STALLS;
     const hasProbed = this.#unansweredProbes >= PROBES_MIN && isUpToDate;
-    // A heartbeat says only that the peer was idle when it wrote it. If the peer has also ignored our probes,
-    // we accept an older heartbeat, because it would have replied had it become active since.
-    const ageMillisMax = hasProbed ? FAILOVER_TIMEOUT_MILLIS : SUSPECT_MILLIS;
+    // Input can have waited through a stall, during which an idle or restarted peer has become active. So act
+    // on it only if we have just seen the peer, or if the cluster has read our probes.
+    const hasJustSeenPeer = now - (peer?.seenAt ?? LONG_AGO) < SUSPECT_MILLIS;
+    const isCurrent = hasJustSeenPeer || this.#unansweredProbes >= AWAKE_PROBES;
     if (leader === null) {
       if (peer?.claimsToForward(now) === true) return null;
-      if (peer?.recentHeartbeat(now, ageMillisMax) != null && peer.heartbeatAt >= this.since)
-        return this.cause;
+      const isIdle = peer?.recentHeartbeat(now) != null && peer.heartbeatAt >= this.since;
+      if (isIdle && isCurrent) return this.cause;
       // A presence subscription shows that a server was just active, so wait the full failover timeout.
       const isPeer = (name: string): boolean => this.mayBePeer(name, now);
       return hasProbed && (this.#unansweredProbes >= PROBES_WITH_PRESENCE || !hasPresence(isPeer))
         ? this.cause
         : null;
     }
-    // The active peer may have said in a heartbeat that it has stood down.
-    const resignation = leader.idleHeartbeat(now, ageMillisMax);
+    // The active peer may have said in a heartbeat that it has stood down. If it has also ignored our probes,
+    // we accept an older heartbeat, because it would have replied had it become active again.
+    const resignation = leader.idleHeartbeat(now, hasProbed ? FAILOVER_TIMEOUT_MILLIS : SUSPECT_MILLIS);
     // The cause "start" means that the peer has restarted, so its old process is gone.
     if (resignation !== null) return resignation.cause === "start" ? "gone" : resignation.cause;
     // Check unauthenticated presence subscriptions too: a restarted peer has a MAC key that we do not know.
     const isLeader = (name: string): boolean => name === leader.name;
-    const isGone = !leader.isLinked && isPresenceGone(leader.name) && !hasPresence(isLeader);
-    // After a stall, the input that we have read may be old, and a restarted peer may already be active.
-    const isCurrent = now - leader.seenAt < SUSPECT_MILLIS || this.#unansweredProbes >= AWAKE_PROBES;
-    if (isGone && isCurrent) return "gone";
+    if (isCurrent && !leader.isLinked && isPresenceGone(leader.name) && !hasPresence(isLeader)) return "gone";
     return hasProbed && this.#silentMillis >= FAILOVER_TIMEOUT_MILLIS ? "silent" : null;
   }
 

@@ -25,13 +25,18 @@ describe("a server that starts", () => {
     expect([scene.pass(2_500).role, scene.pass(500).role]).toEqual(["candidate", "active"]);
   });
 
-  test("rule 4: does not take over because of a heartbeat that has waited through its stall", () => {
+  test("rule 4: probes before it trusts a heartbeat that has waited through its stall", () => {
     const scene = new Scene();
     scene.link = scene.server.inbound("A/2");
     const echo = scene.pass(100).heartbeat!.time;
     scene.server.now += 1_700;
     scene.says = { role: "candidate", echo };
     expect(scene.pass(50).role).toBe("candidate");
+    for (let i = 0; i < 4; i++) {
+      scene.says = { role: "candidate", echo: scene.server.now - 1_000 };
+      scene.pass(50).server.now += 450;
+    }
+    expect(scene.role).toBe("active");
   });
 
   test("stops waiting for a forged server when it hears from its peer", () => {
