@@ -49,8 +49,9 @@ const START_MILLIS = 90_000;
  *  loss. */
 const IGNORED_PROBLEMS = ["link too slow"];
 /** Problems that may outlast a recovery, but must end before the next round. If two outages delay consecutive
- *  PINGs, a gateway's round trip is listed as slow until its next PING, which can be 15 seconds away. */
-const LINGERING_PROBLEMS = ["yields damped", "slow round trip"];
+ *  PINGs, a gateway's round trip is listed as slow until its next PING, which can be 15 seconds away. A link
+ *  that three rounds in a row have cut is listed as unstable for up to 20 seconds. */
+const LINGERING_PROBLEMS = ["yields damped", "slow round trip", "link unstable", "edge unstable"];
 
 export class Topology {
   readonly east: Pair;
